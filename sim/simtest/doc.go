@@ -11,7 +11,7 @@
 // production servers on simulated disks and a simulated network. The seed determines which nodes crash,
 // which connections break and which responses are lost. When a seed fails, Run leaves out the faults that
 // the failure does not need. The report then shows the remaining faults, the program's last calls on the
-// keys involved, and a command that replays the run.
+// keys involved, its watches and leases, and a command that replays the run.
 //
 // For programs that use etcd's Go client, add package etcdsim. This package does not link gRPC.
 //

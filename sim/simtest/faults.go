@@ -24,6 +24,7 @@ const (
 	Connections   = Faults(host.Connections)   // a connection stalls or breaks at any byte, or a client is cut off or stops reading
 	ClockDrift    = Faults(host.ClockDrift)    // a node's clock runs 1% fast or slow
 	MemberChanges = Faults(host.MemberChanges) // an operator removes a node and adds it again with an empty disk
+	Compactions   = Faults(host.Compactions)   // the master discards the history of the etcd key space
 
 	// AllFaults is the set of all fault kinds.
 	AllFaults = Faults(host.AllFaults)

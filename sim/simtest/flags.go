@@ -77,7 +77,7 @@ func parseShard(text string) (shard, shards int, err error) {
 const noFaults = "none"
 
 // faultList matches the valid values of -simtest.faults.
-var faultList = regexp.MustCompile(`^(` + noFaults + `|((t\d+|c\d+\.\d+)(,|$))*)$`)
+var faultList = regexp.MustCompile(`^(` + noFaults + `|(([th]\d+|[cw]\d+\.\d+)(,|$))*)$`)
 
 // selectedFaults returns the set of IDs in -simtest.faults, or nil if the flag is not set.
 func selectedFaults() map[string]bool {

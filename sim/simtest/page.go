@@ -27,7 +27,10 @@ func (s *suite) writePage(t *testing.T, r *run) {
 		data.Decisions = append(data.Decisions, page.Decision{At: e.At, Text: e.Text})
 	}
 	if t.Failed() {
-		cause := cmp.Or(r.Cause, "The test failed. See the output of go test for its message.")
+		cause := r.Cause
+		if summary := headline(cause); !strings.HasPrefix(cause, summary) {
+			cause = summary + "\n" + cause
+		}
 		data.Failure = &page.Failure{Check: "failed", At: r.failedAt(), Text: cause, Explanation: s.name + " failed."}
 	}
 	text, err := page.Render(&data, "")
@@ -51,7 +54,8 @@ func (s *suite) writePageInChild(t *testing.T, seed uint64, faults []string) {
 	fmt.Fprintln(t.Output(), pageHeading+file)
 }
 
-var outcomeNames = [...]string{history.Unknown: "unknown", history.Answered: "ok", history.Refused: "refused"}
+var outcomeNames = [...]string{history.Unknown: "unknown", history.Answered: "ok", history.Refused: "refused",
+	history.Streamed: "ok"}
 
 // pageCalls converts the calls of the run for the HTML timeline.
 func (r *run) pageCalls() []timeline.Call {
@@ -62,12 +66,16 @@ func (r *run) pageCalls() []timeline.Call {
 	}
 	for _, c := range r.Calls {
 		call := timeline.Call{Client: c.Client, Begin: c.Begin, End: cmp.Or(c.End, -1), Nodes: []int{}, Text: c.String(), Outcome: outcomeNames[c.Outcome],
-			Number: c.Number, Source: host.Source(c.Stack), Result: c.Returned(), Involved: involved[c]}
+			Number: c.Number, Source: host.Source(c.Stack), Result: c.Returned(), Involved: involved[c],
+			Watch: c.Watch != nil, LeaseEnd: c.LeaseEnd}
 		if node := slices.Index(r.cluster.Nodes(), c.Node); node >= 0 {
 			call.Nodes = []int{node}
 		}
 		for _, m := range c.Marks {
 			call.Marks = append(call.Marks, timeline.Mark{Kind: m.Kind, Text: m.Text})
+		}
+		for _, n := range c.Notes {
+			call.Notes = append(call.Notes, timeline.Note(n))
 		}
 		calls = append(calls, call)
 	}

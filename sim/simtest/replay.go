@@ -11,9 +11,9 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 )
 
-// transcript returns one line for each event and for the start and the end of each call, in the order
-// of time. The last line holds a hash of the times of all network and disk events. Two runs are
-// considered identical if their transcripts are equal.
+// transcript returns one line for each event, each change that a watch delivers, and the start and the end of
+// each call, in the order of time. The last line holds a hash of the times of all network and disk events.
+// Two runs are considered identical if their transcripts are equal.
 func (r *run) transcript() (lines []string) {
 	add := func(at int64, format string, args ...any) {
 		text := strings.ReplaceAll(fmt.Sprintf(format, args...), "\n", " ")
@@ -24,6 +24,11 @@ func (r *run) transcript() (lines []string) {
 	}
 	for _, c := range r.Calls {
 		add(c.Begin, "client %d calls %v", c.Client, c)
+		for _, n := range c.Notes {
+			if c.Watch != nil && n.Routine {
+				add(n.At, "client %d gets %s from %v", c.Client, n.Text, c)
+			}
+		}
 		if c.Err != nil {
 			add(c.End, "client %d gets an error from %v", c.Client, c) // the text may hold memory addresses
 		} else if c.End != 0 {

@@ -16,9 +16,11 @@ import (
 
 // These constants limit the length of a failure report. They do not apply to a replay.
 const (
-	maxReportEvents = 12
-	maxMarkedCalls  = 5
-	maxLastCalls    = 6
+	maxReportEvents     = 12
+	maxMarkedCalls      = 5
+	maxLastCalls        = 6
+	maxWatchesAndLeases = 6
+	maxRoutineNotes     = 2 // for each watch or lease
 )
 
 const replayHeading = "To replay this seed (append -simtest.page for an HTML timeline):"
@@ -77,10 +79,32 @@ func last[T any](all []T, n int) []T {
 	return all[max(len(all)-n, 0):]
 }
 
+// assertionField matches the explanation and the user's message in a failure of package testify, with the
+// lines that continue them.
+var assertionField = regexp.MustCompile(`(?m)^\t(?:Error|Messages): *\t(.*(?:\n\t +\t.+)*)`)
+
+// headline summarizes the message of a failure in one line.
+func headline(cause string) string {
+	const most = 200
+	text, rest, _ := strings.Cut(cause, "\n")
+	var fields []string
+	for _, match := range slices.Backward(assertionField.FindAllStringSubmatch(rest, -1)) {
+		fields = append(fields, match[1])
+	}
+	if strings.HasSuffix(text, ": ") { // the message starts on the next line
+		text += strings.Join(strings.Fields(cmp.Or(strings.Join(fields, ": "), rest)), " ")
+	}
+	if len(text) > most {
+		return strings.ToValidUTF8(text[:most], "") + "..."
+	}
+	return cmp.Or(text, "The test failed. See the output of go test.")
+}
+
 // describe prints the events and the calls that preceded the failure.
 func (r *run) describe(out io.Writer) {
 	at := r.failedAt()
-	fmt.Fprintf(out, "\nSeed %d failed at %s of virtual time. Events before the failure:\n", r.seed, history.FormatTime(at))
+	fmt.Fprintf(out, "\nSeed %d failed at %s of virtual time: %s\n", r.seed, history.FormatTime(at), headline(r.Cause))
+	fmt.Fprintln(out, "Events before the failure:")
 	events := slices.DeleteFunc(slices.Clone(r.Events), func(e host.Event) bool { return e.At > at })
 	shown := last(events, maxReportEvents)
 	printOmitted(out, len(events)-len(shown), "events")
@@ -91,7 +115,7 @@ func (r *run) describe(out io.Writer) {
 	if len(calls) == 0 {
 		return
 	}
-	fmt.Fprintln(out, "Calls on the keys involved:")
+	fmt.Fprintln(out, "Watches, leases, and calls on the keys involved:")
 	selected := selectCalls(calls)
 	omitted := 0
 	for _, c := range calls {
@@ -101,7 +125,7 @@ func (r *run) describe(out io.Writer) {
 		}
 		printOmitted(out, omitted, "calls")
 		omitted = 0
-		printCall(out, c)
+		printCall(out, c, at)
 	}
 }
 
@@ -111,24 +135,49 @@ func printOmitted(out io.Writer, n int, what string) {
 	}
 }
 
-func printCall(out io.Writer, c *history.Call) {
-	const indent = "               "
+// indent aligns the details of a call with its first line.
+const indent = "               "
+
+func printCall(out io.Writer, c *history.Call, failedAt int64) {
 	fmt.Fprintf(out, "  %11s  call %d, client %d, %s: %v\n", history.FormatTime(c.Begin), c.Number, c.Client,
 		cmp.Or(host.Source(c.Stack), "inside the client"), c)
+	notes := slices.DeleteFunc(slices.Clone(c.Notes), func(n history.Note) bool { return n.At > failedAt })
+	printNotes(out, notes)
+	if len(notes) < len(c.Notes) {
+		fmt.Fprintf(out, "%s  (continues after the failure)\n", indent)
+	}
 	fmt.Fprintf(out, "%s  = %s\n", indent, c.Returned())
 	for _, m := range c.Marks {
 		fmt.Fprintf(out, "%s  ^ %s: %s\n", indent, m.Kind, m.Text)
 	}
 }
 
-// involvedCalls returns the calls before the failure that access an involved key, and the calls that
+// printNotes prints the life of a watch or a lease. Of the routine notes, it prints only the last ones.
+func printNotes(out io.Writer, notes []history.Note) {
+	routine := slices.DeleteFunc(slices.Clone(notes), func(n history.Note) bool { return !n.Routine })
+	excess := len(routine) - len(last(routine, maxRoutineNotes))
+	omitted := 0
+	for _, n := range notes {
+		if !n.Routine || omitted == excess {
+			fmt.Fprintf(out, "%s  %10s  %s\n", indent, history.FormatTime(n.At), n.Text)
+			continue
+		}
+		omitted++
+		if omitted == excess {
+			fmt.Fprint(out, indent)
+			printOmitted(out, omitted, "changes")
+		}
+	}
+}
+
+// involvedCalls returns the watches, leases and calls on involved keys before the failure, and the calls that
 // their marks refer to.
 func (r *run) involvedCalls() []*history.Call {
 	calls := slices.DeleteFunc(slices.Clone(r.Calls), func(c *history.Call) bool { return c.Begin > r.failedAt() })
 	keys := r.involvedKeys(calls)
 	involved := map[*history.Call]bool{}
 	for _, c := range calls {
-		if !c.Keys().Overlaps(keys) {
+		if !c.Keys().Overlaps(keys) && !c.IsWatchOrLease() {
 			continue
 		}
 		involved[c] = true
@@ -140,8 +189,8 @@ func (r *run) involvedCalls() []*history.Call {
 }
 
 // involvedKeys returns the keys that the failed invariant has read. Any other failure does not name its
-// keys, so those of the last call and of all suspicious calls are used. The keys of stale reads are included
-// in both cases, because a stale read of one key can cause a wrong write of another. So are the other keys
+// keys, so those of the last read or update and of all suspicious calls are used. The keys of stale reads are
+// included in both cases, because a stale read of one key can cause a wrong write of another. So are the other keys
 // of a suspicious update of an involved key.
 func (r *run) involvedKeys(calls []*history.Call) history.Keys {
 	keys := slices.Clone(r.Involved)
@@ -149,7 +198,9 @@ func (r *run) involvedKeys(calls []*history.Call) history.Keys {
 		if len(keys) > 0 {
 			break
 		}
-		keys = c.Keys()
+		if c.Watch == nil {
+			keys = c.Keys()
+		}
 	}
 	for _, c := range calls {
 		if suspicious(c) && (len(r.Involved) == 0 || !c.IsUpdate() || c.Keys().Overlaps(r.Involved)) {
@@ -164,20 +215,25 @@ func suspicious(c *history.Call) bool {
 	return len(c.Marks) > 0 && (!c.IsUpdate() || c.Step != nil && c.Step.Changed)
 }
 
-// selectCalls chooses the calls to print. These are the last calls, the last suspicious calls, the calls
-// that their marks refer to, and the next call of the same client, which shows what it did about them.
+// selectCalls chooses the calls to print. These are the last calls, the last watches and leases, the last
+// suspicious calls, the calls that their marks refer to, and the next call of the same client, which shows what
+// it did about them.
 func selectCalls(calls []*history.Call) map[*history.Call]bool {
 	selected := map[*history.Call]bool{}
-	for _, c := range last(calls, maxLastCalls) {
+	plain := slices.DeleteFunc(slices.Clone(calls), (*history.Call).IsWatchOrLease)
+	lasting := slices.DeleteFunc(slices.Clone(calls), func(c *history.Call) bool { return !c.IsWatchOrLease() })
+	missing := slices.DeleteFunc(slices.Clone(calls), func(c *history.Call) bool { return c.Watch == nil || !suspicious(c) })
+	for _, c := range slices.Concat(last(plain, maxLastCalls), last(lasting, maxWatchesAndLeases)) {
 		selected[c] = true
 	}
 	marked := slices.DeleteFunc(slices.Clone(calls), func(c *history.Call) bool { return !suspicious(c) })
-	for _, c := range last(marked, maxMarkedCalls) {
+	// A watch that has missed events is selected even if many other marks follow.
+	for _, c := range slices.Concat(last(marked, maxMarkedCalls), last(missing, maxMarkedCalls)) {
 		selected[c] = true
 		for _, m := range c.Marks {
 			selected[m.Cause] = true
 		}
-		next := slices.IndexFunc(calls, func(other *history.Call) bool { return other.Client == c.Client && other.Sequence > c.Sequence })
+		next := slices.IndexFunc(calls, func(other *history.Call) bool { return other.Client == c.Client && other.Number > c.Number })
 		if next >= 0 {
 			selected[calls[next]] = true
 		}

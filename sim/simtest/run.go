@@ -173,6 +173,9 @@ func (s *suite) runSeed(t *testing.T, seed uint64) {
 			r.failWith(t, v)
 		}
 	}
+	if t.Failed() || *pageFlag {
+		history.Explain(r.Calls, r.Log, r.Renewals, r.failedAt())
+	}
 	if isReplay() {
 		s.compareWithFailure(t, r)
 		r.warnOfMissingFaults(t)

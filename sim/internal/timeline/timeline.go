@@ -122,6 +122,16 @@ type Call struct {
 	Result   string `json:"result,omitempty"`   // value or error that the call returned
 	Marks    []Mark `json:"marks,omitempty"`    // notable properties of the call
 	Involved bool   `json:"involved,omitempty"` // the call touches a key that is involved in the failure
+	Watch    bool   `json:"watch,omitempty"`    // the call is a watch
+	LeaseEnd int64  `json:"leaseEnd,omitempty"` // end of the lease that the call has granted, or -1 if it has no end
+	Notes    []Note `json:"notes,omitempty"`    // life of the watch or the lease
+}
+
+// A Note describes one event in the life of a watch or a lease.
+type Note struct {
+	At      int64  `json:"at"`
+	Text    string `json:"text"`
+	Routine bool   `json:"routine,omitempty"` // a change to a key, which the page may hide at first
 }
 
 // A Mark highlights a property of a call that may explain a failure.

@@ -11,8 +11,8 @@
 //	}
 //
 // Keys, transactions, leases, watches and package concurrency work as they do with a real cluster.
-// Failure reports list the client's reads, updates and lease grants. See docs/guides/simtest-etcd.md
-// for a tutorial, and the examples directory for a lock, an election and service discovery.
+// Failure reports list the client's reads, updates, watches and leases. See docs/guides/simtest-etcd.md
+// for a tutorial, and the examples directory for a lock, an election, service discovery and a cache.
 //
 // The package supports the version of go.etcd.io/etcd/client/v3 in this module's go.mod file. Importing
 // it changes one unexported variable of that client, in a way that has no effect outside a simulation.
@@ -57,7 +57,8 @@ func EnablePort(cfg *realnet.Config) {
 //
 // The client can be passed to [simtest.Cluster.CutOff] and [simtest.Cluster.LoseNextResponse].
 func Client(c *simtest.Cluster, options ...func(*clientv3.Config)) *clientv3.Client {
-	machine, cfg := newMachine(c)
+	sources := new(watchSources)
+	machine, cfg := newMachine(c, sources)
 	for _, option := range options {
 		option(&cfg)
 	}
@@ -65,6 +66,8 @@ func Client(c *simtest.Cluster, options ...func(*clientv3.Config)) *clientv3.Cli
 	if err != nil {
 		panic(err)
 	}
+	sources.Watcher = made.Watcher
+	made.Watcher = sources
 	machine.Adopt(made, cmp.Or(cfg.Username, host.UserOf(cfg.TLS)))
 	return made
 }
@@ -73,11 +76,11 @@ func Client(c *simtest.Cluster, options ...func(*clientv3.Config)) *clientv3.Cli
 // themselves. The program may append to DialOptions but must not replace them. It must close the client
 // before the test ends. Call ClientConfig again for each additional client.
 func ClientConfig(c *simtest.Cluster) clientv3.Config {
-	_, cfg := newMachine(c)
+	_, cfg := newMachine(c, new(watchSources))
 	return cfg
 }
 
-func newMachine(c *simtest.Cluster) (*host.Client, clientv3.Config) {
+func newMachine(c *simtest.Cluster, sources *watchSources) (*host.Client, clientv3.Config) {
 	if !watchesPatched {
 		panic(unsupportedVersion)
 	}
@@ -108,7 +111,7 @@ func newMachine(c *simtest.Cluster) (*host.Client, clientv3.Config) {
 			grpc.WithDisableServiceConfig(),
 			grpc.WithDefaultServiceConfig(`{"loadBalancingPolicy": "` + balancerName + `"}`),
 			grpc.WithChainUnaryInterceptor(recorder(machine)),
-			grpc.WithChainStreamInterceptor(streamRecorder(machine)),
+			grpc.WithChainStreamInterceptor(streamRecorder(machine, sources)),
 		},
 	}
 }

@@ -47,15 +47,24 @@ func complete(call *history.Call, response any, err error) {
 	}
 }
 
-// streamRecorder is like recorder for RangeStream, which it records as one Range.
-func streamRecorder(machine *host.Client) grpc.StreamClientInterceptor {
+// streamRecorder is like recorder for watches, keep-alives and RangeStream, which it records as one Range.
+func streamRecorder(machine *host.Client, sources *watchSources) grpc.StreamClientInterceptor {
 	return func(ctx context.Context, desc *grpc.StreamDesc, cc *grpc.ClientConn, method string, open grpc.Streamer,
 		opts ...grpc.CallOption) (grpc.ClientStream, error) {
 		stream, err := open(ctx, desc, cc, method, opts...)
-		if err != nil || method != pb.KV_RangeStream_FullMethodName {
-			return stream, err
+		if err != nil {
+			return nil, err
 		}
-		return &rangeStream{ClientStream: stream, machine: machine}, nil
+		switch method {
+		case pb.KV_RangeStream_FullMethodName:
+			return &rangeStream{ClientStream: stream, machine: machine}, nil
+		case pb.Watch_Watch_FullMethodName:
+			return &watchStream{ClientStream: stream, machine: machine, sources: sources, created: map[int64]*history.Call{}}, nil
+		case pb.Lease_LeaseKeepAlive_FullMethodName:
+			return &keepAliveStream{ClientStream: stream, machine: machine}, nil
+		default:
+			return stream, nil
+		}
 	}
 }
 

@@ -145,6 +145,9 @@ func (w *world) verify(r *host.Record) {
 	v := &verifier{world: w, Record: r, model: modelOf(r.Log), served: map[uint64][]servedRevision{}}
 	for _, c := range r.Calls {
 		v.checkRefusal(c)
+		if c.Watch != nil {
+			c.Watch.Independent = true // the workload starts its watches at random positions
+		}
 	}
 	for _, x := range w.exchanges {
 		v.checkExchange(x)

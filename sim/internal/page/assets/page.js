@@ -237,7 +237,7 @@ function failure() {
   const at = D.failure ? D.failure.at : T.end;
   if (D.program) show(...rangeAround(at));
   else show(at - Math.min(at, D.lease * 1.2), at + D.lease * .12);
-  moveTo(at);
+  moveTo(missingWatch?.begin ?? at, missingWatch);
   if (D.program) scrollToCursor();
 }
 

@@ -1,8 +1,9 @@
 // This file implements the view for a run that tests a user's program: the table of calls, the list
-// of faults and elections, and the calls and faults in the picture.
+// of faults and elections, and the calls, watches, leases and faults in the picture.
 
 const CONTEXT_CALLS = 8; // number of calls before the failure that the picture shows at first
 const BATCH = 200; // number of rows that are rendered on each side of the cursor, or added on request
+const ROUTINE_NOTES = 2; // number of changes that a watch or a lease lists at first
 const MAX_CELL = 240; // longer calls and results are truncated, and shown in full in a tooltip
 
 const programCalls = D.program ? [...T.calls].sort((a, b) => a.begin - b.begin) : [];
@@ -18,6 +19,11 @@ let failureRow = null;
 let currentRow = null;
 
 const isMarked = c => c.marks.length > 0;
+const notesOf = c => c.notes ?? [];
+const isWatchOrLease = c => Boolean(c.watch || c.leaseEnd);
+const endOfLife = c => c.leaseEnd ? endOf({ end: c.leaseEnd }) : endOf(c);
+// The page opens at the first watch that has missed events, because a test often notices them much later.
+const missingWatch = involvedCalls.find(c => D.failure && c.watch && isMarked(c));
 const isUnrelated = c => involvedCalls.length > 0 && !c.involved;
 const numberOf = c => c.number ? "#" + c.number : "";
 const nodesOf = c => c.nodes.map(n => "n" + n).join(", ");
@@ -95,7 +101,7 @@ function showProtocol(shown) {
 function fillCalls() {
   const all = $("every-call").checked || !involvedCalls.length;
   listedCalls = all ? programCalls : involvedCalls;
-  $("listed").textContent = all ? programCalls.length : `${involvedCalls.length} of ${programCalls.length}, on the keys involved in the failure`;
+  $("listed").textContent = all ? programCalls.length : `${involvedCalls.length} of ${programCalls.length}: watches, leases and the keys involved`;
   renderAroundCursor();
 }
 
@@ -162,7 +168,36 @@ function newCallRow(c) {
     row.className = "mark";
     row.append(element("td"), text);
   }
+  appendNotes(body, c);
   return body;
+}
+
+// appendNotes lists the life of a watch or a lease. A button stands for all but the last changes.
+function appendNotes(body, c) {
+  const folded = new Set(notesOf(c).filter(n => n.routine).slice(0, -ROUTINE_NOTES));
+  const [firstFolded] = folded;
+  for (const note of notesOf(c)) {
+    if (!folded.has(note)) body.append(newNoteRow(c, note));
+    if (note !== firstFolded) continue;
+    const row = newNoteRow(c, { at: note.at, text: "" });
+    row.lastChild.append(element("button", `Show earlier changes (${folded.size} more)`));
+    row.onclick = event => {
+      event.stopPropagation();
+      for (const shown of body.querySelectorAll(".note")) shown.remove();
+      for (const each of c.notes) body.append(newNoteRow(c, each));
+    };
+    body.append(row);
+  }
+}
+
+function newNoteRow(c, note) {
+  const row = element("tr", undefined, "note");
+  row.append(element("td"), element("td", seconds(note.at)), wideCell("", 2), wideCell(note.text, 3));
+  row.onclick = event => {
+    event.stopPropagation();
+    moveTo(note.at, c);
+  };
+  return row;
 }
 
 function newFailureRow() {
@@ -186,7 +221,7 @@ function wideCell(text, columns) {
 }
 
 function periodOf(c) {
-  if (c.end < 0) return `started at ${seconds(c.begin)} s and did not return`;
+  if (c.end < 0) return `started at ${seconds(c.begin)} s and ${c.watch ? "stayed open" : "did not return"}`;
   return `${seconds(c.begin)} to ${seconds(c.end)} s (${((c.end - c.begin) / 1e6).toFixed(3)} ms)`;
 }
 
@@ -244,6 +279,8 @@ function followCursor() {
 function inView(pane, item, headerHeight) {
   if (!item) return false;
   const top = item.offsetTop - pane.scrollTop;
+  // A watch with many events may be taller than the pane.
+  if (item.offsetHeight > pane.clientHeight - headerHeight) return top < pane.clientHeight && top + item.offsetHeight > headerHeight;
   return top >= headerHeight && top + item.offsetHeight <= pane.clientHeight;
 }
 
@@ -260,6 +297,7 @@ function scrollToCursor() {
 // calls before the failure and the last marked call that is involved. If the program continued after
 // the failure, it also covers the last such call before the failure.
 function rangeAround(at) {
+  if (missingWatch) return rangeOfGap(missingWatch);
   const earlier = (involvedCalls.length ? involvedCalls : programCalls).filter(c => c.begin <= at);
   const marked = involvedCalls.filter(isMarked);
   let from = earlier.slice(-CONTEXT_CALLS)[0]?.begin ?? at - D.lease;
@@ -273,10 +311,20 @@ function rangeAround(at) {
   return [to - span * 1.06, to + span * .12];
 }
 
+// rangeOfGap returns the time range from the last data that the client received to the start of a watch.
+function rangeOfGap(watch) {
+  const times = callsByClient.get(watch.client).flatMap(c => c.watch ? notesOf(c).filter(n => n.routine).map(n => n.at) : [c.begin]);
+  const from = times.reduce((latest, at) => at < watch.begin ? Math.max(latest, at) : latest, 0);
+  const to = notesOf(watch).find(n => n.at > watch.begin)?.at ?? watch.begin;
+  const margin = Math.max(to - from, 1e6) * .25;
+  return [from - margin, to + margin];
+}
+
 function drawProgramCalls(g) {
   clientRows.forEach((client, row) => {
     const top = rowTop(row);
-    const visible = callsByClient.get(client).filter(c => c.begin <= view.to && endOf(c) >= view.from);
+    const visible = callsByClient.get(client).filter(c => c.begin <= view.to && Math.max(endOf(c), endOfLife(c)) >= view.from);
+    for (const c of visible.filter(isWatchOrLease)) drawLife(g, c, top);
     const standsOut = c => isMarked(c) || c === view.call;
     const prominent = visible.filter(standsOut);
     // Prominent calls are drawn last, so that concurrent calls do not cover them.
@@ -292,12 +340,30 @@ function drawProgramCalls(g) {
 
 const leftOf = c => Math.max(x(c.begin), GUTTER);
 
+// drawLife draws a watch, or below it a lease, as a thin line with a tick for each note.
+function drawLife(g, c, top) {
+  const y = top + (c.watch ? 22 : 29);
+  const left = leftOf(c);
+  const length = Math.min(x(endOfLife(c)), width()) - left;
+  g.fillStyle = isMarked(c) ? colour.warn : c.watch ? colour.lease : colour.dim;
+  g.fillRect(left, y, length, 1.5);
+  hits.unshift({ rect: [left, y - 3, length, 7], call: c, get tip() { return describeCall(c); } });
+  for (const note of notesOf(c)) {
+    if (note.at < view.from || note.at > view.to) continue;
+    const reach = note.routine ? 2 : 4;
+    g.fillRect(x(note.at) - 1, y - reach, 2, 2 * reach + 1.5);
+    hits.unshift({ rect: [x(note.at) - 3, y - 4, 6, 9], call: c, tip: `${numberOf(c)} ${note.text}\n${seconds(note.at)}` });
+  }
+}
+
 function drawProgramCall(g, c, top) {
+  const end = c.watch ? c.begin : endOf(c); // drawLife draws the rest of a watch
+  if (end < view.from) return;
   const marked = isMarked(c);
   const left = leftOf(c);
-  const w = Math.max(Math.min(x(endOf(c)), width()) - left - 1, marked ? 6 : 2);
+  const w = Math.max(Math.min(x(end), width()) - left - 1, marked ? 6 : 2);
   let thickness = marked ? 13 : 7;
-  if (c.end < 0) thickness = 3; // the bar extends to the end of the run, and must not hide later calls
+  if (c.end < 0 && !c.watch) thickness = 3; // the bar extends to the end of the run, and must not hide later calls
   const shape = [left, top + 22.5 - thickness / 2, w, thickness];
   g.fillStyle = marked ? colour.warn : c.outcome === "ok" ? colour.lease : colour.dim;
   g.globalAlpha = isUnrelated(c) ? .35 : 1;

@@ -38,7 +38,7 @@ func Analyze(calls []*Call, log *Log, observations ...*Call) *Violation {
 
 // Sort sorts the calls by their start and numbers them. The order does not depend on the Go scheduler.
 func Sort(calls []*Call) {
-	slices.SortFunc(calls, func(a, b *Call) int {
+	slices.SortStableFunc(calls, func(a, b *Call) int {
 		return cmp.Or(cmp.Compare(a.Begin, b.Begin), cmp.Compare(a.Client, b.Client), cmp.Compare(a.Sequence, b.Sequence))
 	})
 	for i, c := range calls {

@@ -3,6 +3,7 @@ package history
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -13,11 +14,11 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// A Call is one read or update of a client. Exactly one of Update, Query, Etcd and Observation is set.
+// A Call is one read, update or watch of a client. Exactly one of Update, Query, Etcd, Watch and Observation is set.
 // Times are in nanoseconds since the start of the run.
 type Call struct {
 	Client   int    // number of the client, starting at 1
-	Sequence int    // position among the calls of that client, starting at 1
+	Sequence int    // number of reads and updates that the client has begun, including this call
 	User     string // user that the client authenticates as, or ""
 	Stack    []uintptr
 	Begin    int64
@@ -27,6 +28,7 @@ type Call struct {
 	Update command.Update
 	Query  command.Query
 	Etcd   mvcc.Request
+	Watch  *Watch
 	// Observation is set only in the calls that NewObservation returns.
 	Observation *Observation
 	Local       bool // true for a read that may return stale data
@@ -36,6 +38,10 @@ type Call struct {
 	Result     command.Result
 	Response   command.QueryResult
 	EtcdResult mvcc.Result
+	// Notes lists the events of a watch, or of the lease of a grant.
+	Notes []Note
+	// LeaseEnd is set by Explain for a grant. It is the time at which the lease ended, or -1 if it did not.
+	LeaseEnd int64
 
 	// The remaining fields are set by Analyze.
 	Number int   // position among all calls, starting at 1
@@ -44,6 +50,25 @@ type Call struct {
 	// instance is the instance that executed the update, or the first whose state explains the read.
 	instance core.Instance
 }
+
+// A Note describes one event in the life of a watch or a lease.
+type Note struct {
+	At   int64
+	Text string
+	// Routine is true for a change to a key, which a short report may omit.
+	Routine bool
+}
+
+func (c *Call) addNote(at int64, format string, args ...any) {
+	c.Notes = append(c.Notes, Note{At: at, Text: fmt.Sprintf(format, args...)})
+}
+
+func (c *Call) addRoutineNote(at int64, format string, args ...any) {
+	c.Notes = append(c.Notes, Note{At: at, Text: fmt.Sprintf(format, args...), Routine: true})
+}
+
+// IsWatchOrLease reports whether the call is a watch, or a grant whose lease Explain has found.
+func (c *Call) IsWatchOrLease() bool { return c.Watch != nil || c.LeaseEnd != 0 }
 
 // An Observation is a response that this package cannot interpret, such as a snapshot or the key of a
 // lock. Analyze treats it as a read, and leaves the comparison with each state to the program.
@@ -68,6 +93,7 @@ const (
 	Unknown  Outcome = iota // the call may or may not have been executed
 	Answered                // the store has evaluated the call, and the client has the result
 	Refused                 // the call was certainly not executed
+	Streamed                // the call is a watch, which has no single result
 )
 
 // NewNativeCall returns the record of a call of the native client. It returns nil for calls that
@@ -182,6 +208,9 @@ func (k Keys) Overlaps(other Keys) bool {
 func (c *Call) Keys() Keys {
 	if c.Observation != nil {
 		return nil
+	}
+	if c.Watch != nil {
+		return Keys{c.Watch.Span}
 	}
 	if c.Query != nil {
 		return nativeKeys(model.QueryKeys(c.Query))

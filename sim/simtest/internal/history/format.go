@@ -21,6 +21,13 @@ func shorten(text string) string {
 	return text
 }
 
+func count(n int, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprint(n, " ", noun, "s")
+}
+
 // title identifies the call in the text of a Violation.
 func (c *Call) title() string {
 	if c.Observation != nil {
@@ -33,6 +40,8 @@ func (c *Call) title() string {
 func (c *Call) String() string {
 	var text string
 	switch {
+	case c.Watch != nil:
+		text = c.Watch.request()
 	case c.Etcd != nil:
 		text = etcdRequest(c.Etcd)
 	case c.Update != nil:
@@ -55,6 +64,8 @@ func (c *Call) Returned() string {
 	switch {
 	case c.Observation != nil:
 		return "this response"
+	case c.Watch != nil:
+		return c.Watch.result()
 	case c.End == 0:
 		return "no response yet"
 	case c.Outcome != Answered:

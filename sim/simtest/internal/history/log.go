@@ -1,13 +1,13 @@
 // Package history records the calls of clients and the log that the nodes execute, and compares the
 // two. The comparison checks linearizability in both key spaces, and finds the calls that explain the
-// failure of a program: stale reads, unknown outcomes and updates that ran twice.
+// failure of a program: stale reads, unknown outcomes, updates that ran twice and missed events.
 //
 // The reference is an in-memory store that executes the log. The simulator in package sim verifies
 // that store against an independent model. This package verifies everything between the store and a
 // client.
 //
-// Reading order: log.go, call.go, analysis.go, marks.go, format.go. Nothing in this package is safe
-// for concurrent use.
+// Reading order: log.go, call.go, analysis.go, marks.go, format.go. Watches and leases follow in
+// watch.go, changes.go, missed.go and lease.go. Nothing in this package is safe for concurrent use.
 package history
 
 import (
@@ -49,6 +49,8 @@ type Step struct {
 	Refused bool
 	// Changed is true if the update wrote to a key space.
 	Changed bool
+
+	revisionBefore int64 // revision of the etcd key space before the update
 }
 
 // NewLog returns an empty log for a cluster with the given user functions.
@@ -111,7 +113,7 @@ func (l *Log) replay() {
 }
 
 func (l *Log) newStep(i core.Instance, u command.Update, result any) *Step {
-	s := &Step{Instance: i, At: l.times[i-1]}
+	s := &Step{Instance: i, At: l.times[i-1], revisionBefore: l.revision}
 	s.User, s.Update = unwrap(u)
 	if envelope, isEtcd := s.Update.(command.MVCCUpdate); isEtcd {
 		var err error

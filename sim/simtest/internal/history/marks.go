@@ -25,6 +25,7 @@ const (
 	RanTwice       = "RAN TWICE"
 	MaybeRanTwice  = "RAN TWICE IF A RETRY"
 	ExpiredLease   = "EXPIRED LEASE"
+	MissedEvents   = "MISSED EVENTS"
 )
 
 func (c *Call) addMark(kind string, cause *Call, format string, args ...any) {
@@ -135,10 +136,7 @@ func (a *analysis) markStale(c *Call) {
 			missed++
 		}
 	}
-	updates := "1 update"
-	if missed > 1 {
-		updates = fmt.Sprint(missed, " updates")
-	}
+	updates := count(max(missed, 1), "update")
 	c.addMark(StaleRead, nil, "Node %s was %s behind. The current result was %s.", c.Node, updates, a.reread(first, c).Returned())
 }
 

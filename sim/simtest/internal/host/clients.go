@@ -27,7 +27,8 @@ type Client struct {
 	net     *vnet.Process
 	client  io.Closer // nil if the program closes the client itself
 	user    string
-	calls   int
+	calls   int             // number of reads and updates
+	watches int             // number of etcd watches
 	updates []*history.Call // updates in flight
 	// onExecution, if not nil, is called when the cluster next executes one of updates.
 	onExecution func(*history.Call)
@@ -80,12 +81,25 @@ func UserOf(cfg *tls.Config) string {
 // maxStackDepth is the number of callers that are recorded for a call.
 const maxStackDepth = 32
 
+// Callers returns the stack of its caller, for Source.
+func Callers() []uintptr {
+	var stack [maxStackDepth]uintptr
+	return slices.Clone(stack[:runtime.Callers(2, stack[:])])
+}
+
+func (k *Client) add(call *history.Call) {
+	call.Client = k.Number
+	call.Sequence = k.calls
+	call.User = k.user
+	call.Begin = k.c.Now()
+	k.c.record.Calls = append(k.c.record.Calls, call)
+}
+
 // Begin records the start of a call, which may trigger a random fault. It must be called on the
 // goroutine that makes the call. The function that it returns must be called at the end of the call,
 // with a function that records the outcome.
 func (k *Client) Begin(call *history.Call) (end func(complete func())) {
-	var stack [maxStackDepth]uintptr
-	call.Stack = slices.Clone(stack[:runtime.Callers(2, stack[:])])
+	call.Stack = Callers()
 	c := k.c
 	c.loop.Lock()
 	defer c.loop.Unlock()
@@ -93,11 +107,7 @@ func (k *Client) Begin(call *history.Call) (end func(complete func())) {
 		return func(func()) {}
 	}
 	k.calls++
-	call.Client = k.Number
-	call.Sequence = k.calls
-	call.User = k.user
-	call.Begin = c.Now()
-	c.record.Calls = append(c.record.Calls, call)
+	k.add(call)
 	if call.IsUpdate() {
 		k.updates = append(k.updates, call)
 	}
@@ -121,7 +131,8 @@ func (k *Client) NativeConfig() client.Config {
 	k.c.usesNativeKeys.Store(true)
 	cfg := client.Config{Cluster: clusterID, Rand: rand.NewPCG(k.c.opts.Seed, uint64(k.Number)), Dial: k.Dial, Trace: k.traceNative,
 		DialTimeout: client.DefaultDialTimeout + 101, StallTimeout: client.DefaultStallTimeout + 1009, ProbeDelay: client.DefaultProbeDelay + 2012,
-		AnswerTimeout: client.DefaultAnswerTimeout + 10007, MembersPeriod: time.Minute + 100003}
+		AnswerTimeout: client.DefaultAnswerTimeout + 10007, MembersPeriod: time.Minute + 100003,
+		TraceWatch: k.traceWatch}
 	for _, n := range k.c.Peers() {
 		cfg.Nodes = append(cfg.Nodes, client.Node{Name: n.Name, Addresses: n.Addresses(n.ClientPort)})
 	}

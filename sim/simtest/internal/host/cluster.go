@@ -11,11 +11,12 @@
 //	node.go, disk.go        machines, their processes and their disks
 //	observer.go             receiving the progress of the nodes
 //	functions.go            detecting nondeterministic user functions
-//	clients.go              the machines of clients, and recording their calls
+//	clients.go, watches.go  the machines of clients, and recording their calls
 //	faults.go, members.go   the faults
 //	injector.go             choosing random faults
 //	invariant.go            the program's invariants
 //	goroutines.go           diagnosing leaks and a bubble that is stuck
+//	message.go              capturing the test's own failure message
 //	timeline.go             recording the run for the HTML page
 //
 // The unexported methods require the mutex of the sched.Loop unless their comments state otherwise.
@@ -86,6 +87,8 @@ type Record struct {
 	Calls  []*history.Call
 	Log    *history.Log
 	Events []Event
+	// Renewals holds the responses to the keep-alives of etcd leases.
+	Renewals []history.Renewal
 	// Observations holds the responses that the program has added with history.NewObservation.
 	Observations []*history.Call
 	// Losses holds the times at which a node may have lost a part of the state that it had applied.
@@ -97,7 +100,7 @@ type Record struct {
 	Hash      uint64 // hash of the times at which data has arrived and fsyncs have ended
 	Skipped   bool
 
-	// Cause is the message of the first failure that this package has detected, or "".
+	// Cause is the message of the first failure, or "" if there is no such message.
 	Cause string
 	// FailedAt is the virtual time of the first failure, or 0 if the test did not fail during the run.
 	FailedAt int64

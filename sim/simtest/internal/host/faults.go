@@ -8,6 +8,10 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
+	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc/lessor"
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 	"github.com/openvstorage/arakoon-go/sim/simtest/internal/history"
 	"github.com/openvstorage/arakoon-go/sim/simtest/internal/vnet"
@@ -264,6 +268,34 @@ func (c *Cluster) handOver() {
 		server := n.server()
 		c.loop.Outside(func() { server.HandOver("", func(error) {}) })
 	}
+}
+
+// compactable returns the current revision of the etcd key space if there is a master and history that the
+// master could discard. Otherwise it returns 0.
+func (c *Cluster) compactable() int64 {
+	space := c.record.Log.View(c.record.Log.Last()).MVCC()
+	if space == nil || c.master() == nil {
+		return 0
+	}
+	counters, _ := mvcc.ReadCounters(space) // a store in memory has no read errors
+	if counters.Revision <= max(counters.Compacted, 1) {
+		return 0
+	}
+	return counters.Revision
+}
+
+// compact makes the master propose the update of an automatic compaction, which needs no client and no role.
+func (c *Cluster) compact(revision int64) {
+	n := c.master()
+	c.logFault("%s (master): asked to compact the history before revision %d", n.name, revision)
+	server := n.server()
+	update := command.Encode(command.MVCCUpdate{
+		Request: mvcc.Encode(mvcc.Compact{Revision: revision}),
+		Ballot:  lessor.BallotBytes(server.Status().Ballot),
+	})
+	submit := func(r *replica.Replica, _ core.Time, tag any) { r.Submit(replica.Request{Update: update, Tag: tag}) }
+	// Errors are ignored, because other faults may prevent the compaction.
+	c.loop.Outside(func() { _ = server.CallReplica(submit, func(replica.Response) {}) })
 }
 
 func (c *Cluster) cutOff(d time.Duration, k *Client) {

@@ -24,8 +24,9 @@ const (
 	Connections
 	ClockDrift
 	MemberChanges
+	Compactions
 
-	AllFaults = MemberChanges<<1 - 1
+	AllFaults = Compactions<<1 - 1
 )
 
 // injector holds the state for injecting random faults. Some faults are triggered by a timer, and
@@ -34,7 +35,8 @@ const (
 //
 // Each fault has an ID, and draws its details from a random stream of its own. Leaving out one fault
 // therefore does not change the others, which is how a failure is minimized. The ID "t3" is the third
-// timed fault, and "c2.5" is triggered by the fifth call of client 2.
+// timed fault, and "h3" the third compaction of the history. "c2.5" is triggered by the fifth read or update
+// of client 2, and "w2.5" by its fifth watch.
 type injector struct {
 	kinds        Faults
 	meanInterval time.Duration // mean time between timed faults
@@ -75,32 +77,43 @@ func (c *Cluster) startInjector() {
 	s.kinds = Faults(some|more) & AllFaults &^ c.opts.Without
 	s.meanInterval = c.opts.Lease * choice.Pick[time.Duration](r.Stream, 2, 4, 8)
 	s.percent = choice.Pick(r.Stream, 5, 15, 40)
-	c.scheduleFault(1)
+	c.repeat("t", 1, s.meanInterval, func(id string, r draw) {
+		if c.choose(id, AllFaults&^Compactions, true) {
+			c.injectFault(r)
+		}
+	})
+	// Compactions have their own, faster timer, because they matter only while another fault delays a client.
+	if s.kinds&Compactions != 0 && c.Peers()[0].EtcdPort != 0 {
+		c.repeat("h", 1, c.opts.Lease, func(id string, _ draw) {
+			if revision := c.compactable(); revision != 0 && c.choose(id, Compactions, true) {
+				c.compact(revision)
+			}
+		})
+	}
 }
 
-// choose reports whether to inject the fault with the given ID, and records it if so. The argument
-// drawn is the random decision, which Options.Only overrides.
-func (c *Cluster) choose(id string, drawn bool) bool {
+// choose reports whether to inject the fault with the given ID, and records it if so. One of the given kinds
+// must be enabled. The argument drawn is the random decision, which Options.Only overrides.
+func (c *Cluster) choose(id string, kinds Faults, drawn bool) bool {
 	s := &c.injector
 	if c.opts.Only != nil {
 		drawn = c.opts.Only[id]
 	}
-	if !drawn || s.stopped || s.setups > 0 || s.kinds == 0 {
+	if !drawn || s.stopped || s.setups > 0 || s.kinds&kinds == 0 {
 		return false
 	}
 	c.record.Faults = append(c.record.Faults, id)
 	return true
 }
 
-func (c *Cluster) scheduleFault(number int) {
-	id := fmt.Sprint("t", number)
+// repeat calls inject at random intervals until the injector stops. The IDs consist of prefix and a number.
+func (c *Cluster) repeat(prefix string, number int, meanInterval time.Duration, inject func(id string, r draw)) {
+	id := fmt.Sprint(prefix, number)
 	r := c.drawFor(id)
-	c.after(r.upTo(2*c.injector.meanInterval), func() {
-		if c.choose(id, true) {
-			c.injectFault(r)
-		}
+	c.after(r.upTo(2*meanInterval), func() {
+		inject(id, r)
 		if !c.injector.stopped {
-			c.scheduleFault(number + 1)
+			c.repeat(prefix, number+1, meanInterval, inject)
 		}
 	})
 }
@@ -188,7 +201,7 @@ func (c *Cluster) onCall(k *Client, call *history.Call) {
 	if !call.IsUpdate() {
 		outOf *= 4
 	}
-	if !c.choose(id, r.Below(outOf) < s.percent) {
+	if !c.choose(id, AllFaults&^Compactions, r.Below(outOf) < s.percent) {
 		return
 	}
 	s.hits++
@@ -201,6 +214,17 @@ func (c *Cluster) onCall(k *Client, call *history.Call) {
 			c.injectFault(r)
 		}
 	})
+}
+
+// onWatch may delay the request for an etcd watch that has just begun. Writes and compactions can then fall
+// between the watch and the read that precedes it, which are otherwise only a round trip apart.
+func (c *Cluster) onWatch(k *Client) {
+	k.watches++
+	id := fmt.Sprint("w", k.Number, ".", k.watches)
+	r := c.drawFor(id)
+	if c.choose(id, Connections, r.Below(100*k.watches) < c.injector.percent) {
+		k.net.TrapOutgoing(c.trap("watch request", r.duration(), r.Next()))
+	}
 }
 
 // disturbCall loses or delays the request or the response of a call.
