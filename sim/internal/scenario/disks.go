@@ -15,6 +15,8 @@ func diskScenarios() []Scenario {
 	return []Scenario{
 		{Name: "readmission", About: "each node in turn loses its disk and later its log, and is readmitted as a voter with a new member id",
 			Bug: "acked-by-seat", script: runReadmission, opts: spares(0)},
+		{Name: "wiped-site", About: "the only voter of a datacentre is wiped: updates continue under a waiver that ends when the node votes again",
+			Bug: "locality-ignored", script: runWipedSite, opts: func(o *config.Options) { o.Datacentres = 2; o.Rule = core.RuleLocality.String() }},
 		{Name: "disk-returns", About: "a disk that returns within two lease periods keeps its vote, while a disk that was replaced in the meantime must be promoted",
 			Bug: "living-voter-replaced", script: runDiskReturns, opts: spares(0)},
 	}
@@ -84,6 +86,23 @@ func runReadmission(s *stage.Stage) string {
 		s.Failf("%d new member ids were assigned, want 6", changes)
 	}
 	return fmt.Sprintf("longest_without_vote=%s %s", cluster.FormatTime(longest), verifyConverged(s, wr))
+}
+
+func runWipedSite(s *stage.Stage) string {
+	wr := bootWithLoad(s)
+	n := s.Nodes[1]
+	if wr == nil {
+		return ""
+	}
+	s.WipeDisk(n)
+	s.StartNode(n)
+	if awaitProgress(s, wr, "the loss of dc1's disk") && n.Ledger.Votes() {
+		s.Failf("updates were blocked until n1 voted again")
+	}
+	awaitVote(s, n)
+	gap := wr.LongestGap
+	expectBlockedWithout(s, wr, n)
+	return fmt.Sprintf("longest_gap=%s %s", cluster.FormatTime(gap), verifyConverged(s, wr))
 }
 
 // expectBlockedWithout partitions n, the only voter in its datacentre, and verifies that no update

@@ -17,13 +17,10 @@ var files embed.FS
 func fileScenarios() []Scenario {
 	return []Scenario{
 		fromFile("forced", "forced-ignored"),
-		fromFile("learner", "no-catch-up"),
-		fromFile("locality", "locality-ignored"),
 		fromFile("preferred", "preferred-thrashes"),
 		fromFile("stopped-reader", "clock-before-view"),
 		fromFile("sync-stall", "heartbeat-waits"),
 		fromFile("uneven-leases", "grant-own-period"),
-		fromFile("wiped-site", "locality-ignored"),
 		fromFile("witness", "witness-stands"),
 	}
 }

@@ -8,9 +8,14 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/stage"
 )
 
-// roleScenarios returns the scenario for leadership transfer. Those for the other roles are files.
+// roleScenarios returns the scenarios for learners and leadership transfer. Those for the other roles are files.
 func roleScenarios() []Scenario {
 	return []Scenario{
+		{Name: "learner", About: "a learner catches up after an absence but has no vote: one voter and a learner cannot commit",
+			Bug: "no-catch-up", script: runLearner, opts: func(o *config.Options) {
+				o.Nodes = 4
+				o.Learners = o.Learners.With(3)
+			}},
 		{Name: "hand-over", About: "6 leadership transfers and 6 clean shutdowns of the master under load: updates pause for only a few syncs, and no read uses an old lease",
 			Bug: "handover-keeps-lease", script: runHandOver, opts: func(o *config.Options) {
 				o.LeaseReads = true
@@ -19,6 +24,45 @@ func roleScenarios() []Scenario {
 				o.Hold = 1
 			}},
 	}
+}
+
+func runLearner(s *stage.Stage) string {
+	m := s.Boot()
+	if m == nil {
+		return ""
+	}
+	l := s.Nodes[3]
+	wr := s.Writer(1, 0)
+	s.Wait(5)
+	s.Crash(l)
+	s.Wait(10)
+	missed := s.Truth.Log.Prefix - s.Truth.Applies.Last[l.Seat]
+	s.StartNode(l)
+	s.Until("the learner has caught up", 30, func() bool {
+		return l.Up && l.Replica != nil && s.Status(l).Commit+5 >= s.Truth.Log.Prefix
+	})
+	if s.Status(l).Voter {
+		s.Failf("the learner reports that it is a voter")
+	}
+	voters := s.Others(m, l)
+	for _, n := range voters {
+		s.Crash(n)
+	}
+	s.Wait(1)
+	before := s.Truth.Log.Prefix
+	s.Wait(20)
+	alone := s.Truth.Log.Prefix - before
+	if alone > 0 {
+		s.Failf("%d instances were chosen with one voter and a learner", alone)
+	}
+	for _, n := range voters {
+		s.StartNode(n)
+	}
+	s.Until("there is a master again", 40, func() bool { return s.Serving() != nil })
+	s.Wait(5)
+	wr.Stopped = true
+	s.Converge()
+	return fmt.Sprintf("missed=%d chosen_without_majority=%d commits=%d", missed, alone, len(wr.Acked))
 }
 
 // runHandOver alternates between leadership transfers and clean shutdowns of the master. It

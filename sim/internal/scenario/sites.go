@@ -26,11 +26,46 @@ func siteScenarios() []Scenario {
 		o.Masters = o.Masters.With(0)
 	}
 	return []Scenario{
+		{Name: "locality", About: "an update waits for a voter of every datacentre, and none is acknowledged while one is cut off",
+			Bug: "locality-ignored", script: runLocality, opts: sites},
 		{Name: "prove", About: "a datacentre is lost with its disks: the other datacentre holds every acknowledged update",
 			Bug: "locality-ignored", script: runProve, opts: sites},
 		{Name: "waive", About: "an operator waives a lost datacentre, later masters honour the waiver, and it is revoked when the datacentre returns",
 			Bug: "setting-forgotten", script: runWaive, opts: func(o *config.Options) { o.Nodes = 5; o.Datacentres = 3; o.Rule = core.RuleLocality.String() }},
 	}
+}
+
+func runLocality(s *stage.Stage) string {
+	m := s.Boot()
+	if m == nil {
+		return ""
+	}
+	const far = 20_000_000 // one-way latency in nanoseconds
+	s.Net.Extra[0][1] = far
+	s.Net.Extra[1][0] = far
+	quickest := cluster.Never
+	for range 10 {
+		sent := s.Now
+		s.Write(m, func(*cluster.Request) { quickest = min(quickest, s.Now-sent) })
+		s.Wait(2)
+	}
+	if quickest < 2*far {
+		s.Failf("an update was acknowledged after %s, but a round trip to the other datacentre takes %s", cluster.FormatTime(quickest), cluster.FormatTime(2*far))
+	}
+	s.Net.Extra = [config.MaxNodes][config.MaxNodes]int64{}
+	c := s.CutOff(s.Nodes[1])
+	acked := 0
+	wr := s.Writer(1, 0)
+	s.Wait(80)
+	acked = len(wr.Acked)
+	if acked > 0 {
+		s.Failf("%d updates were acknowledged without the other datacentre", acked)
+	}
+	s.Net.End(c)
+	s.Until("updates again", 60, func() bool { return len(wr.Acked) > 10 })
+	wr.Stopped = true
+	s.Converge()
+	return fmt.Sprintf("quickest=%s acked_with_site_cut=%d commits=%d", cluster.FormatTime(quickest), acked, len(wr.Acked))
 }
 
 // runProve destroys datacentre dc0 and verifies that n1's disk alone contains every acknowledged

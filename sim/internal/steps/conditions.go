@@ -37,10 +37,8 @@ var conditions = []condition{
 	{positive: "NODES has every acknowledged write", negative: "NODES lacks an acknowledged write",
 		requires: (*Run).hasWritten, start: ifRunning(hasWrites)},
 	{positive: "a master is elected", negative: "no master is elected", event: true, start: isElected},
-	{positive: "an entry is chosen", negative: "no entry is chosen", event: true, start: isChosen},
 	{positive: "NODES has sent a MESSAGE", negative: "NODES has sent no MESSAGE", event: true, start: hasSent},
 	request("a write succeeds", "no write succeeds", writesSucceed),
-	request("COUNT writes succeed", "fewer than COUNT writes succeed", writesSucceed),
 	request("a write through NODES succeeds", "no write through NODES succeeds", writesSucceed),
 	request("a read succeeds", "no read succeeds", readSucceeds),
 	request("a read through NODES succeeds", "no read through NODES succeeds", readSucceeds),
@@ -188,16 +186,6 @@ func isElected(t *task, _ operands) test {
 			return true, "a master was elected"
 		}
 		return false, "no master was elected"
-	}
-}
-
-func isChosen(t *task, _ operands) test {
-	before := t.stage.Truth.Log.Prefix
-	return func() (bool, string) {
-		if t.stage.Truth.Log.Prefix > before {
-			return true, fmt.Sprintf("entry %d was chosen", before+1)
-		}
-		return false, fmt.Sprintf("entry %d is still the last chosen one", before)
 	}
 }
 
