@@ -38,11 +38,14 @@ func runSeeds(cmd *cobra.Command, src *source, count int) error {
 	return nil
 }
 
-// printSteps prints each step that has finished, with the time at which it began.
+// printSteps prints each step that has finished, with the time at which it began, and each skipped fault.
 func printSteps(out io.Writer, r *cluster.Result) {
 	run := steps.Of(r)
 	for k, outcome := range run.Outcomes {
 		step := run.Steps[k]
+		if outcome.Excused {
+			fmt.Fprintf(out, " skipped  line %-3d %s: %s\n", step.Line, step.Text, outcome.Unapplied)
+		}
 		if outcome.Unapplied != "" {
 			continue
 		}

@@ -239,7 +239,7 @@ func ParseRecording(file, text string) (Recording, error) {
 	var g *wording // nil until the first decision, which ends the headers
 	seen := map[choice.Identity]int{}
 	seenHeaders := map[string]int{}
-	for k, line := range strings.Split(text, "\n") {
+	for k, line := range strings.Split(strings.TrimPrefix(text, "\ufeff"), "\n") {
 		wrong := func(err error) (Recording, error) { return Recording{}, fmt.Errorf("%s:%d: %w", file, k+1, err) }
 		source := func(text string) string { return fmt.Sprintf("%s:%d: %q", file, k+1, text) }
 		line = strings.TrimSpace(line)
@@ -296,6 +296,9 @@ func ParseRecording(file, text string) (Recording, error) {
 		}
 	}
 	r.file = file
+	if len(seenHeaders) == 0 && g == nil {
+		return Recording{}, fmt.Errorf("%s:1: sim: the file is empty: see docs/reference/scenarios.md", file)
+	}
 	if r.Random && len(r.Steps)+len(r.Decisions) == 0 {
 		return Recording{}, fmt.Errorf(`%s:%d: sim: the scenario has no steps: add a line such as "kill the master"`,
 			file, seenHeaders["scenario"])

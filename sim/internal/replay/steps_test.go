@@ -43,7 +43,7 @@ func TestSteps_ExpectationsFailWithoutTheirCause(t *testing.T) {
 		{"wait 1s", "wipe the disk of f", "f does not vote for 0.5s", "votes"},
 		{"kill f; write 3 keys", "heal f", "all nodes have caught up within 2s", "is down"},
 		{"partition f; write 3 keys", "heal f", "f has every acknowledged write within 2s", "has 0 of 3"},
-		{"pause f", "heal f", "a write through m and f succeeds within 1s", "20 without a response"},
+		{"pause f; wait 1ms", "heal f", "a write through m and f succeeds within 1s", "20 without a response"},
 		{"kill f for 1s", "wait 1.5s", "f votes", "is down"},
 		{"wait 1s", "transfer the leadership to f", "f is master within 1s", "is master"},
 		{"", "start 1 writer", "f or m has sent an Accept within 50ms", "has sent no Accept"},
@@ -77,7 +77,11 @@ func TestSteps_ThatDoNotRunAreReportedWithoutAFailure(t *testing.T) {
 		{shortScenario + "kill all nodes; write 1 key", "the writes do not succeed"},
 		{shortScenario + "wait 1s; wipe the disks of f and m; at 4s: expect there is no master for 9s", "by design"},
 		{shortScenario + "expect f has every acknowledged write", "no step has written a key"},
-		{shortScenario + "optional: kill n7; heal f", "has no fault"},
+		{shortScenario + "optional: partition all nodes; heal f", "has no fault"},
+		{shortScenario + "optional: kill n7", "there is no node n7"},
+		{shortScenario + "partition m; heal m", "no time has passed"},
+		{shortScenario + "drop every Accept from f to m; write 1 key", "no such message"},
+		{shortScenario + "kill f; transfer the leadership to f", "is down"},
 		{shortScenario + "delay messages from m to f by 15s", "cannot exceed 2s"},
 		{shortScenario + "partition all nodes", "no node on the other side"},
 		{shortScenario + "at 0s: kill f", `defines "f" has not run`},
@@ -100,7 +104,7 @@ var invalidSteps = [][2]string{
 	{"at 1s: wipe n1", `did you mean "wipe the disk of NODES"`},
 	{"power off all nodes", `did you mean "cut the power of NODES"`},
 	{"kill master", `did you mean "the master"`},
-	{"kill the sender", "unknown node"},
+	{"kill the sender", "needs a trigger"},
 	{"kill n0 or n1", "belong in conditions"},
 	{"kill n1 for 2", "such as 1.5s"},
 	{"kill n1 for 0s", "must be positive"},
@@ -129,6 +133,13 @@ func TestSteps_ErrorsGiveTheLineAndASuggestion(t *testing.T) {
 		assert.ErrorContains(t, err, "f:2: ", c[0])
 		assert.ErrorContains(t, err, c[1])
 	}
+}
+
+func TestSteps_NeitherAnEmptyFileNorAnImpossibleExpectationPasses(t *testing.T) {
+	_, err := ParseRecording("f", "\ufeff# only a comment\n")
+	require.ErrorContains(t, err, "the file is empty")
+	rec := parseLines(t, shortScenario+"expect all nodes are master")
+	require.True(t, rec.Replay().Fired(steps.Check))
 }
 
 func TestSteps_LeaveTheRunBeforeTheirTimeIdentical(t *testing.T) {

@@ -55,6 +55,7 @@ var actions = []action{
 // A lastingFault is a fault that a step has injected and that can be healed.
 type lastingFault struct {
 	nodes core.SeatSet
+	began int64
 	drops func(from, to core.Seat, msg core.Message) bool // nil unless the fault drops messages
 	undo  func()                                          // nil once the fault is healed
 }
@@ -68,7 +69,7 @@ func (f *lastingFault) heal() {
 
 // lasting registers a fault of the given nodes, and heals it after the duration of the step, if it has one.
 func (t *task) lasting(nodes core.SeatSet, undo func()) *lastingFault {
-	f := &lastingFault{nodes: nodes, undo: undo}
+	f := &lastingFault{nodes: nodes, began: t.stage.Now, undo: undo}
 	t.faults = append(t.faults, f)
 	if t.step.span > 0 {
 		t.after(t.step.span, f.heal)
@@ -87,10 +88,14 @@ func (t *task) faultEnd() int64 {
 func heal(t *task, o operands) error {
 	err := fmt.Errorf("%s has no fault that can be healed", config.SeatNames(o.nodes))
 	for _, f := range t.faults {
-		if f.nodes&o.nodes != 0 {
-			f.heal()
-			err = nil
+		if f.nodes&o.nodes == 0 {
+			continue
 		}
+		if f.began == t.stage.Now {
+			return errors.New(`no time has passed since the fault began. Add a step such as "wait 1s" in between`)
+		}
+		f.heal()
+		err = nil
 	}
 	return err
 }
@@ -184,9 +189,17 @@ func drop(t *task, o operands) error {
 	if o.message == 0 {
 		return t.cut(o, simnet.Between(config.SeatNames(o.nodes), o.nodes, o.others))
 	}
-	f := t.lasting(o.nodes, nil)
+	dropped := false
+	f := t.lasting(o.nodes, func() {
+		if !dropped {
+			t.outcome.Unapplied = "no such message was sent in that direction while the fault lasted"
+			t.outcome.Excused = t.step.optional
+		}
+	})
 	f.drops = func(from, to core.Seat, msg core.Message) bool {
-		return o.nodes.Has(from) && o.others.Has(to) && msg.Kind() == o.message
+		matches := o.nodes.Has(from) && o.others.Has(to) && msg.Kind() == o.message
+		dropped = dropped || matches
+		return matches
 	}
 	return nil
 }
@@ -282,6 +295,8 @@ func transfer(t *task, o operands) error {
 		return fmt.Errorf("a transfer needs one node instead of %s", config.SeatNames(o.nodes))
 	case master == nil:
 		return errNoMaster
+	case !targets[0].Up:
+		return fmt.Errorf("%s is down", targets[0].Name())
 	case master == targets[0]:
 		return nil
 	}

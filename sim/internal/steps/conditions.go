@@ -18,8 +18,6 @@ type condition struct {
 	positive, negative string // templates
 	// event is true if the condition refers to the time since the step began, instead of the present state.
 	event bool
-	// exclusive is true if the condition holds for at most one node, so that any of the given nodes suffices.
-	exclusive bool
 	// requires, if not nil, returns an error if the condition cannot be evaluated in a meaningful way.
 	requires func(*Run) error
 	// start begins to observe the condition, for at most one node.
@@ -31,7 +29,7 @@ type test func() (holds bool, actual string)
 
 var conditions = []condition{
 	{positive: "there is a master", negative: "there is no master", start: hasMaster},
-	{positive: "NODES is master", negative: "NODES is not master", exclusive: true, start: hasMaster},
+	{positive: "NODES is master", negative: "NODES is not master", start: hasMaster},
 	{positive: "NODES votes", negative: "NODES does not vote", start: votes},
 	{positive: "NODES has caught up", negative: "NODES has not caught up", start: ifRunning(hasCaughtUp)},
 	{positive: "NODES has every acknowledged write", negative: "NODES lacks an acknowledged write",
@@ -99,7 +97,7 @@ func (t *task) observe(c *claim) (test, error) {
 	switch {
 	case c.negated:
 		return not(anyOf(tests)), nil
-	case c.exclusive || o.nodes == 0 || c.args.selectors[0].either:
+	case o.nodes == 0 || c.args.selectors[0].either:
 		return anyOf(tests), nil
 	default:
 		return allOf(tests), nil

@@ -40,6 +40,9 @@ func (p *parser) selector(text string) (selector, error) {
 	}
 	known := slices.Concat([]string{"n0"}, roles, p.names)
 	for _, term := range slices.Concat(s.terms, s.except) {
+		if term == theSender && !slices.Contains(known, term) {
+			return s, errors.New(`"the sender" needs a trigger such as "when any node has sent a Promise:"`)
+		}
 		if !nodeName.MatchString(term) && !slices.Contains(known, term) {
 			return s, fmt.Errorf(`unknown node %q: did you mean %q? "let NAME be NODES" defines a name`,
 				term, Closest(term, known))
@@ -100,6 +103,8 @@ func (r *Run) union(terms []string, taken core.SeatSet) (set core.SeatSet, err e
 	return set, nil
 }
 
+var errNoNode = errors.New("there is no node")
+
 var errNoMaster = errors.New(`there is no master at that time. The prefix "when there is a master:" waits for one`)
 
 func (r *Run) lookUp(term string) (core.SeatSet, error) {
@@ -113,7 +118,7 @@ func (r *Run) lookUp(term string) (core.SeatSet, error) {
 	case r.names[term] != 0:
 		return r.names[term], nil
 	case nodeName.MatchString(term):
-		return 0, fmt.Errorf("there is no node %s: the nodes are n0 to n%d", term, len(r.stage.Nodes)-1)
+		return 0, fmt.Errorf("%w %s: the nodes are n0 to n%d", errNoNode, term, len(r.stage.Nodes)-1)
 	default:
 		return 0, fmt.Errorf("the step that defines %q has not run yet", term)
 	}

@@ -38,7 +38,7 @@ type Outcome struct {
 	Nodes     core.SeatSet // the nodes that the step's first NODES referred to
 	// Unapplied is the reason why the step had no effect or did not finish, or "" if it has finished.
 	Unapplied string
-	excused   bool // the step is an optional fault that was due and could not take effect
+	Excused   bool // the step is an optional fault that was due and could not take effect
 }
 
 // notReached is the initial value of Outcome.Unapplied.
@@ -96,7 +96,7 @@ func (r *Run) Incomplete() (messages []string) {
 	for k, o := range r.Outcomes {
 		s := r.Steps[k]
 		explained := o.Unapplied == notReached && (r.stage.Failure != nil || !s.Timed && messages != nil)
-		if o.Unapplied != "" && !o.excused && !explained {
+		if o.Unapplied != "" && !o.Excused && !explained {
 			messages = append(messages, fmt.Sprintf("%d: %q did not run: %s", s.Line, s.Text, o.Unapplied))
 		}
 	}
@@ -328,8 +328,8 @@ func (t *task) finish() {
 
 // abandon records why the step cannot run. That ends its sequence, unless the step is optional and due.
 func (t *task) abandon(reason error) {
-	if t.step.optional && t.due {
-		t.outcome.excused = true
+	if t.step.optional && t.due && !errors.Is(reason, errNoNode) {
+		t.outcome.Excused = true
 		t.finish()
 	} else if t.brokenAt == 0 {
 		t.brokenAt = t.step.Line

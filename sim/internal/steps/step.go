@@ -195,7 +195,7 @@ func (s *Step) validate() error {
 	case s.span > 0 && s.within > 0:
 		return errors.New(`a step cannot have both "within" and "for": write two steps`)
 	case expectsEvent && s.expected.negated && s.span == 0:
-		return errors.New(`this expectation must end with a period, such as "for 2s"`)
+		return errors.New(`this expectation must end with a duration, such as "for 2s"`)
 	case expectsEvent && !s.expected.negated && s.within == 0:
 		return errors.New(`this expectation must end with a deadline, such as "within 2s"`)
 	case s.action == nil:

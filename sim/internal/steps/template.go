@@ -111,7 +111,7 @@ func (p *parser) argument(args *arguments, b binding) (err error) {
 		args.message = core.MessageKind(kind)
 	case "NAME":
 		if !validName.MatchString(b.text) || nodeName.MatchString(b.text) {
-			return fmt.Errorf(`invalid name %q: expected one word, such as "old"`, b.text)
+			return fmt.Errorf(`invalid name %q: expected one word that is not a node, such as "old"`, b.text)
 		}
 		args.name = b.text
 	default:
