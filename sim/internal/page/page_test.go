@@ -52,6 +52,14 @@ func TestOtherRunsOmitTheProgramFields(t *testing.T) {
 
 func TestPageHasEveryElementThatTheScriptUses(t *testing.T) {
 	page, _, _ := renderCall(t, true, timeline.Call{})
+	requireElements(t, page)
+	editable, err := Render(&Data{Editor: &Editor{}}, "")
+	require.NoError(t, err)
+	requireElements(t, string(editable))
+}
+
+func requireElements(t *testing.T, page string) {
+	t.Helper()
 	require.NotContains(t, page, "{{")
 	lookups := regexp.MustCompile(`\$\("([\w-]+)"\)`).FindAllStringSubmatch(page, -1)
 	require.NotEmpty(t, lookups)

@@ -3,7 +3,6 @@ package whatif
 import (
 	"fmt"
 	"math"
-	"slices"
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/sim/internal/check"
@@ -39,7 +38,8 @@ func Describe(title string, t *timeline.Timeline, r *cluster.Result) (data *page
 	for _, f := range r.Also {
 		data.Also = append(data.Also, pageFailure(&f))
 	}
-	for _, f := range notableFaults(new(replay.Recorded(r))) {
+	rec := replay.Recorded(r)
+	for _, f := range rec.Faults() {
 		data.Decisions = append(data.Decisions, page.Decision{At: f.At, Text: f.Text})
 	}
 	// Visualize the client history. The output stays empty if the Porcupine checker finds the
@@ -53,19 +53,6 @@ func Describe(title string, t *timeline.Timeline, r *cluster.Result) (data *page
 
 func pageFailure(f *cluster.Failure) page.Failure {
 	return page.Failure{Check: f.Check, At: f.At, Text: f.Text, Explanation: check.Explain(f.Check)}
-}
-
-// maxShrunkFaults is the number of faults and delays up to which a run is treated as shrunk.
-const maxShrunkFaults = 100
-
-// notableFaults returns the faults of a recording. It includes ordinary delays only for a shrunk run, in
-// which each of them is needed for the failure.
-func notableFaults(rec *replay.Recording) []replay.Fault {
-	faults := rec.Faults()
-	if len(faults) <= maxShrunkFaults {
-		return faults
-	}
-	return slices.DeleteFunc(faults, func(f replay.Fault) bool { return f.Ordinary })
 }
 
 // firstDifference returns the first line in which two traces differ, or nil if they are equal.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
@@ -26,9 +27,8 @@ type original struct {
 func newOriginal(run string, rec replay.Recording, result *cluster.Result) *original {
 	o := &original{run: run, rec: rec, outcomes: steps.Of(result).Outcomes}
 	recorded := replay.Recorded(result)
-	drawn := func(f replay.Fault) bool { return !f.Ordinary && len(f.Decisions) > 0 }
 	if rec.Random {
-		if !slices.ContainsFunc(recorded.Faults(), drawn) {
+		if rec.Scenario != "" && !slices.ContainsFunc(recorded.Faults(), isNotable) {
 			return o
 		}
 		// A fault that is drawn from the seed can be cleared only if all decisions are listed.
@@ -44,8 +44,26 @@ func newOriginal(run string, rec replay.Recording, result *cluster.Result) *orig
 			o.rec.Decisions = append(o.rec.Decisions, d)
 		}
 	}
-	o.faults = slices.DeleteFunc(notableFaults(&o.rec), func(f replay.Fault) bool { return len(f.Decisions) == 0 })
+	o.faults = slices.DeleteFunc(o.rec.Faults(), func(f replay.Fault) bool { return len(f.Decisions) == 0 })
 	return o
+}
+
+// maxShrunkFaults is the number of faults and delays up to which each has a switch, because a shrunk run
+// needs all of them to fail. In a larger run, only the notable ones have a switch.
+const maxShrunkFaults = 100
+
+// incidentalKinds lists the decisions that every random run makes, or that only follow from another fault.
+var incidentalKinds = []choice.DecisionKind{
+	choice.DecideClockRate, choice.DecideClockRateDuration, choice.DecideDown, choice.DecideCrashOps,
+	choice.DecideImage, choice.DecideTimersFirst, choice.DecideRedial,
+}
+
+func isNotable(f replay.Fault) bool {
+	return len(f.Decisions) > 0 && !f.Ordinary && !slices.Contains(incidentalKinds, f.Decisions[0].Kind)
+}
+
+func (o *original) hasSwitch(f replay.Fault) bool {
+	return len(o.faults) <= maxShrunkFaults || isNotable(f)
 }
 
 // bugSwitch is the ID of the switch for the injected bugs.
@@ -72,7 +90,7 @@ func (o *original) edit(a address) (replay.Recording, []page.Switch, error) {
 		rec.Inject = ""
 	}
 	for _, f := range o.faults {
-		if !board.add(f.Decisions[0].String(), f.Text, f.At) {
+		if o.hasSwitch(f) && !board.add(f.Decisions[0].String(), f.Text, f.At) {
 			rec = rec.Without(f)
 		}
 	}
@@ -107,6 +125,10 @@ func (o *original) editSteps(board *switchboard, added []string) ([]steps.Step, 
 			all = steps.Without(all, k)
 		}
 	}
+	if len(all) == 0 && o.rec.Scenario != "" {
+		// A scenario needs a step. This one cannot change the run before the first cleared step.
+		all = []steps.Step{{Text: fmt.Sprintf("at %v: wait 0s", time.Duration(o.outcomes[0].At))}}
+	}
 	for _, text := range added {
 		step, err := steps.Parse(text, 0, nil)
 		if err != nil {
@@ -120,7 +142,7 @@ func (o *original) editSteps(board *switchboard, added []string) ([]steps.Step, 
 }
 
 // excuse marks the faults of rec that have lost their effect through an edit as optional, because the command
-// line would otherwise reject the saved file. That does not change the run. It returns the affected faults.
+// line would otherwise reject the saved file. That does not change the run. It returns the affected switches.
 func (o *original) excuse(rec *replay.Recording, result *cluster.Result) (lost []string) {
 	listed := choice.NewSchedule(rec.Decisions)
 	made := choice.NewSchedule(result.Decisions)
@@ -133,7 +155,7 @@ func (o *original) excuse(rec *replay.Recording, result *cluster.Result) (lost [
 				rec.Optional[d.Identity] = true
 			}
 		}
-		if len(rec.Optional) > before {
+		if len(rec.Optional) > before && o.hasSwitch(f) {
 			lost = append(lost, f.Text)
 		}
 	}

@@ -156,14 +156,19 @@ func (s *Simulator) simulate(fragment string) (response, error) {
 	s.lastTrace = t.Entries
 
 	editor.FaultsEnd = w.End()
-	if !a.edited() {
-		editor.Captions = s.original.captions
-	} else if lost := s.original.excuse(&rec, &result); len(lost) > 0 {
+	var lost []string
+	if a.edited() {
+		lost = s.original.excuse(&rec, &result)
 		editor.Schedule = rec.Text()
 		parsed.Optional = rec.Optional
-		editor.Warnings = []string{fmt.Sprintf("Faults that have lost their effect: %d. The first is: %s", len(lost), lost[0])}
+	} else {
+		editor.Captions = s.original.captions
 	}
-	editor.Warnings = append(parsed.Unapplied(&result), editor.Warnings...)
+	editor.Warnings = parsed.Unapplied(&result)
+	if len(lost) > 0 {
+		warning := fmt.Sprintf("Faults that have lost their effect: %d. The first is: %s", len(lost), lost[0])
+		editor.Warnings = append(editor.Warnings, warning)
+	}
 	return s.describe(editor, t, &result, rec.Inject)
 }
 

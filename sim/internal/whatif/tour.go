@@ -21,7 +21,7 @@ var tourFiles embed.FS
 // tour lists the guided scenarios in the order of the menus. The site opens with the first one.
 var tour = []string{
 	"election", "lost-disk", "paused-master", "power-loss", "healthy",
-	"vote-before-sync", "quorum-one-short", "read-without-lease", "restart-commits", "no-catch-up",
+	"vote-before-sync", "election-one-short", "read-without-lease", "restart-commits", "test-and-set-blind", "no-catch-up",
 }
 
 // These commands run a file that was saved on the static site.
@@ -50,9 +50,7 @@ var captionComment = regexp.MustCompile(`(?m)^# ([0-9.]+s): (.*(?:\n#   .*)*)`)
 
 func loadSiteRun(name string) (siteRun, error) {
 	if seed, err := strconv.ParseUint(name, 10, 64); err == nil {
-		rec := replay.Recording{Seed: seed, Options: config.Swarm(seed), Random: true}
-		rec.Scenario = fmt.Sprint("seed ", seed)
-		return siteRun{Recording: rec}, nil
+		return siteRun{Recording: replay.Recording{Seed: seed, Options: config.Swarm(seed), Random: true}}, nil
 	}
 	if !slices.Contains(tour, name) {
 		return siteRun{}, fmt.Errorf("%.80q is neither a seed nor a scenario. Select a scenario from the menu", name)

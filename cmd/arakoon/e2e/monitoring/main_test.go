@@ -19,6 +19,9 @@
 //	find $out -name 'status-*.png' -exec cp {} docs/images \;
 //
 // With -artifacts, the directory also has a screenshot of every complete page in every window.
+//
+// TestWhatIfServed and TestWhatIfSite use the same browser for the simulator's page, and need only chromium.
+// The second one writes simulator.png for the README.
 package monitoring
 
 import (

@@ -234,6 +234,8 @@ function setUpMenu() {
 }
 
 function setUpEditor() {
+  // Without an icon, the browser requests /favicon.ico and logs an error.
+  document.head.append(Object.assign(element("link"), { rel: "icon", href: "data:," }));
   if (menu) setUpMenu();
   for (const button of $("actions").elements) button.onclick = () => addFault(button);
   $("play").onclick = () => player.frame === null ? play() : pause();

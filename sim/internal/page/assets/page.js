@@ -189,6 +189,9 @@ function fillLines() {
 }
 
 function fillDecisions() {
+  // The editor lists the faults of a large run, without its thousands of ordinary delays.
+  $("decisions-panel").hidden = Boolean(D.editor) && D.decisions.length > NUMBERED;
+  if ($("decisions-panel").hidden) return;
   $("count").textContent = "injected faults and delays: " + D.decisions.length;
   const most = 3000;
   for (const [i, d] of D.decisions.slice(0, most).entries()) {
