@@ -269,20 +269,21 @@ func ParseRecording(file, text string) (Recording, error) {
 		if g == nil {
 			g = newWording(r.Options)
 		}
-		line = withoutComment(line)
-		step, stepErr := steps.Parse(line, k+1, r.Steps)
-		if stepErr == nil {
+		whole := withoutComment(line)
+		line, optional := strings.CutPrefix(whole, optionalPrefix)
+		line = strings.TrimSpace(line)
+		// Decisions come first, because there can be thousands, and an error of steps.Parse is slow to compute.
+		d, err := g.parse(line)
+		if errors.Is(err, errNoDecision) {
+			step, err := steps.Parse(whole, k+1, r.Steps)
+			if err != nil {
+				return wrong(unknownLine(line, err))
+			}
 			if step.IsExpectation() && r.Scenario == "" && seenHeaders["seed"] == 0 {
 				return wrong(errNoScenario)
 			}
 			r.Steps = append(r.Steps, step)
 			continue
-		}
-		line, optional := strings.CutPrefix(line, optionalPrefix)
-		line = strings.TrimSpace(line)
-		d, err := g.parse(line)
-		if errors.Is(err, errNoDecision) {
-			err = unknownLine(line, stepErr)
 		}
 		if err != nil {
 			return wrong(err)
