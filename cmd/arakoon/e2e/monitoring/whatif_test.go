@@ -113,10 +113,10 @@ func (p *whatIfPage) checkLayouts(t *testing.T, name string) {
 	}
 }
 
-// TestWhatIfServed edits a shrunk run of a master that reads without a lease when it is partitioned.
+// TestWhatIfServed edits a shrunk run that fails because of an injected bug.
 func TestWhatIfServed(t *testing.T) {
 	p := newWhatIfPage(t)
-	schedule := harness.FromRoot(t, "sim/internal/replay/testdata/mutant-read-without-lease.schedule")
+	schedule := harness.FromRoot(t, "sim/internal/replay/testdata/mutant-accept-ignores-promise.schedule")
 	show := exec.Command(p.simulator, "show", schedule, "--serve")
 	server := harness.StartProcess(t, show, filepath.Join(t.TempDir(), "log"))
 	var address []byte
@@ -130,9 +130,10 @@ func TestWhatIfServed(t *testing.T) {
 	}))
 
 	p.load(t, string(address))
-	p.requireSameResult(t, schedule)
-	p.clearAndAdd(t, 1200*time.Millisecond, time.Second)
 	require.Equal(t, "spec-step", p.text(t, "check"))
+	p.requireSameResult(t, schedule)
+	p.checkLayouts(t, "served-failure")
+	p.clearAndAdd(t, 1200*time.Millisecond, time.Second)
 	p.requireSavedFileReplays(t)
 	p.checkLayouts(t, "served")
 
