@@ -269,20 +269,14 @@ func ParseRecording(file, text string) (Recording, error) {
 		if g == nil {
 			g = newWording(r.Options)
 		}
-		whole := withoutComment(line)
-		line, optional := strings.CutPrefix(whole, optionalPrefix)
-		line = strings.TrimSpace(line)
-		// Decisions come first, because there can be thousands, and an error of steps.Parse is slow to compute.
-		d, err := g.parse(line)
+		line = withoutComment(line)
+		sentence, optional := strings.CutPrefix(line, optionalPrefix)
+		sentence = strings.TrimSpace(sentence)
+		d, err := g.parse(sentence)
 		if errors.Is(err, errNoDecision) {
-			step, err := steps.Parse(whole, k+1, r.Steps)
-			if err != nil {
-				return wrong(unknownLine(line, err))
+			if err := r.addStep(line, k+1, seenHeaders["seed"] > 0); err != nil {
+				return wrong(err)
 			}
-			if step.IsExpectation() && r.Scenario == "" && seenHeaders["seed"] == 0 {
-				return wrong(errNoScenario)
-			}
-			r.Steps = append(r.Steps, step)
 			continue
 		}
 		if err != nil {
@@ -293,7 +287,7 @@ func ParseRecording(file, text string) (Recording, error) {
 		}
 		seen[d.Identity] = k + 1
 		r.Decisions = append(r.Decisions, d)
-		r.sources[d.Identity] = source(line)
+		r.sources[d.Identity] = source(sentence)
 		if optional {
 			r.Optional[d.Identity] = true
 		}

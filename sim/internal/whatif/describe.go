@@ -38,8 +38,7 @@ func Describe(title string, t *timeline.Timeline, r *cluster.Result) (data *page
 	for _, f := range r.Also {
 		data.Also = append(data.Also, pageFailure(&f))
 	}
-	rec := replay.Recorded(r)
-	for _, f := range rec.Faults() {
+	for _, f := range new(replay.Recorded(r)).Faults() {
 		data.Decisions = append(data.Decisions, page.Decision{At: f.At, Text: f.Text})
 	}
 	// Visualize the client history. The output stays empty if the Porcupine checker finds the
