@@ -64,7 +64,7 @@ func Render(data *Data, history string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	const frame = `<iframe id="history" title="non-linearizable history" sandbox="allow-scripts" `
+	const frame = `<iframe id="history" title="non-linearizable history" `
 	if history != "" {
 		history = frame + `srcdoc="` + html.EscapeString(history) + `"></iframe>`
 	} else if data.Editor != nil {

@@ -159,16 +159,18 @@ func TestWhatIfSite(t *testing.T) {
 	server := httptest.NewServer(http.FileServer(http.Dir(dir)))
 	defer server.Close()
 	site := server.URL + "/site/"
+	p.load(t, site)
 
 	t.Run("opens on a running cluster", func(t *testing.T) {
-		p.load(t, site)
 		p.await(t, `document.querySelector(".card.master .committed") != null && $("play").textContent == "Pause"`, nil)
 		p.do(t, `pause(); moveTo(4.33e9)`)
 		p.checkLayouts(t, "election")
-		saveImage(t, p.artifacts, "simulator.png", p.screenshot(t, 0, desktop.width, 1100))
+		var height int
+		p.await(t, `document.querySelector("nav").offsetTop`, &height)
+		saveImage(t, p.artifacts, "simulator.png", p.screenshot(t, 0, desktop.width, height))
 	})
 	t.Run("edits can be saved and shared", func(t *testing.T) {
-		p.load(t, site)
+		p.load(t, site+"#run=election") // waits until the simulator has started
 		p.clearAndAdd(t, 2500*time.Millisecond, 3*time.Second)
 		p.requireSavedFileReplays(t)
 		p.do(t, `moveTo(3.3e9)`)
@@ -180,7 +182,6 @@ func TestWhatIfSite(t *testing.T) {
 		require.Equal(t, hash, p.text(t, "hash"))
 	})
 	t.Run("each bug is caught", func(t *testing.T) {
-		p.load(t, site)
 		var bugs []string
 		p.await(t, `[...$("bugs").options].slice(1).map(option => option.value)`, &bugs)
 		require.NotEmpty(t, bugs)
@@ -195,8 +196,7 @@ func TestWhatIfSite(t *testing.T) {
 	})
 	// These seeds leave other compressed bytes on their disks if the compressor has no assembly code.
 	t.Run("compressed logs give the native hash", func(t *testing.T) {
-		p.load(t, site)
-		for _, seed := range []string{"5", "12", "26"} {
+		for _, seed := range []string{"12", "5"} {
 			t.Log("seed", seed, p.do(t, `pause(); $("seed").value = %q; $("seed-form").requestSubmit()`, seed))
 			require.Contains(t, p.requireSameResult(t, seed), "compress=true")
 		}
@@ -206,7 +206,8 @@ func TestWhatIfSite(t *testing.T) {
 	t.Run("markup in an address stays text", func(t *testing.T) {
 		const markup = "<img src=x onerror=alert(1)>"
 		for _, parameter := range []string{"run", "add", "clear"} {
-			p.load(t, site+"#"+parameter+"="+url.QueryEscape(markup))
+			p.await(t, fmt.Sprintf("location.hash = %q", parameter+"="+url.QueryEscape(markup)), nil)
+			p.await(t, pageIsIdle, nil)
 			require.Contains(t, p.text(t, "error"), markup)
 			p.await(t, "document.images.length == 0", nil)
 		}

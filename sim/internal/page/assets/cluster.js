@@ -21,8 +21,8 @@ function layOutCluster() {
   const narrow = pictureWidth < NARROW_PICTURE;
   const cardWidth = narrow ? 118 : 216;
   const cardHeight = 92;
-  const lastRow = Math.max(1, Math.floor(count / 2));
-  const rowHeight = Math.max(cardHeight + 24, 200 / lastRow);
+  const lastRow = Math.floor(count / 2);
+  const rowHeight = Math.max(cardHeight + 24, 220 / Math.max(lastRow, 1));
   const radius = Math.min((pictureWidth - cardWidth) / 2, 270);
   logCells = narrow ? 4 : 8;
   $("cluster").style.height = lastRow * rowHeight + cardHeight + "px";
@@ -54,8 +54,10 @@ function drawCluster() {
   g.scale(devicePixelRatio, devicePixelRatio);
   g.font = "600 11px system-ui, sans-serif";
   g.textAlign = "center";
-  drawLinks(g);
+  g.globalCompositeOperation = "destination-over"; // each shape goes behind the earlier ones
   drawMessages(g);
+  g.globalAlpha = 1;
+  drawLinks(g);
 }
 
 function fillCard(lane, n, firstInstance) {
@@ -126,12 +128,12 @@ function drawMessages(g) {
   for (const message of T.arrows.toReversed()) { // the newest messages get the space for labels
     const end = arrowEnd(message) ?? message.sent;
     const group = groupOf[message.kind] || "identity";
-    if (view.cursor < message.sent || view.cursor > end + afterglow || view.hidden.has(group)) continue;
+    if (view.cursor < message.sent || view.cursor > end + afterglow) continue;
 
     const dropped = arrowEnd(message) === null;
     const faded = Math.max(0, view.cursor - end) / afterglow;
     const progress = Math.min(1, (view.cursor - message.sent) / Math.max(1, end - message.sent));
-    const fraction = 0.05 + (dropped ? 0.4 * faded : 0.9 * progress);
+    const fraction = 0.08 + (dropped ? 0.4 * faded : 0.84 * progress);
     g.globalAlpha = 1 - faded;
     g.fillStyle = dropped ? colour.bad : colour[group];
     g.beginPath();

@@ -3,6 +3,7 @@
 // An address can come from anybody, so its parts are only ever inserted into the page as text.
 
 const WORKER_TIMEOUT = 120; // seconds, including the download of the simulator
+const LEASE_WIDTH = 190; // pixels of the timeline for one lease period when a run opens
 const MAX_CHECKBOXES = 200; // number of faults that are listed until the reader asks for all
 
 const menu = D.editor.menu; // null unless this is the static site
@@ -84,8 +85,11 @@ function replaceRun({ data, history }) {
   setData(data);
   fillPage();
   fillEditor();
-  $("history").srcdoc = history;
-  $("history").hidden = !history;
+  // Changing the existing frame would add an entry to the browser's history, in which Back undoes an edit.
+  const frame = $("history").cloneNode();
+  frame.srcdoc = history;
+  frame.hidden = !history;
+  $("history").replaceWith(frame);
   if (sameRun) moveTo(view.cursor);
   else openRun();
 }
@@ -94,8 +98,9 @@ function replaceRun({ data, history }) {
 function openRun() {
   pause();
   failure();
+  if (D.failed?.length) moveTo(D.failed.at(-1).begin); // the history is checked after all nodes have stopped
   if (D.failure) return;
-  show(0, Math.min(T.end * 1.06, 8 * D.lease));
+  show(0, Math.min(T.end * 1.06, D.lease * width() / LEASE_WIDTH));
   moveTo(D.editor.difference?.at ?? 0);
   if (menu && !matchMedia("(prefers-reduced-motion: reduce)").matches) play();
 }
@@ -218,6 +223,8 @@ async function copyLink() {
 function setUpMenu() {
   $("masthead").hidden = false;
   document.body.prepend($("masthead"));
+  view.hidden = new Set(["heartbeat", "identity"]); // they would crowd the timeline of a whole run
+  fillPage();
   for (const item of menu) {
     const select = item.bug ? $("bugs") : $("scenarios");
     select.append(new Option(item.title, item.run));
@@ -237,6 +244,7 @@ function setUpEditor() {
   // Without an icon, the browser requests /favicon.ico and logs an error.
   document.head.append(Object.assign(element("link"), { rel: "icon", href: "data:," }));
   if (menu) setUpMenu();
+  $("what-if").append($("facts")); // the command runs the saved file
   for (const button of $("actions").elements) button.onclick = () => addFault(button);
   $("play").onclick = () => player.frame === null ? play() : pause();
   $("position").oninput = $("slider").oninput;

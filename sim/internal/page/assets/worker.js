@@ -12,6 +12,7 @@ async function startSimulator() {
     self.simulatorReady = resolve;
     go.run(instance);
   });
+  simulate("{}"); // compiles the code and caches the default run before the reader's first edit
 }
 
 const started = startSimulator();
