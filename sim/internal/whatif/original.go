@@ -48,11 +48,8 @@ func newOriginal(run string, rec replay.Recording, result *cluster.Result) *orig
 	return o
 }
 
-// maxShrunkFaults is the number of faults and delays up to which each has a switch, because a shrunk run
-// needs all of them to fail. In a larger run, only the notable ones have a switch.
-const maxShrunkFaults = 100
-
 // incidentalKinds lists the decisions that every random run makes, or that only follow from another fault.
+// A scenario without other random faults keeps drawing from its seed, and has switches only for its steps.
 var incidentalKinds = []choice.DecisionKind{
 	choice.DecideClockRate, choice.DecideClockRateDuration, choice.DecideDown, choice.DecideCrashOps,
 	choice.DecideImage, choice.DecideTimersFirst, choice.DecideRedial,
@@ -60,10 +57,6 @@ var incidentalKinds = []choice.DecisionKind{
 
 func isNotable(f replay.Fault) bool {
 	return len(f.Decisions) > 0 && !f.Ordinary && !slices.Contains(incidentalKinds, f.Decisions[0].Kind)
-}
-
-func (o *original) hasSwitch(f replay.Fault) bool {
-	return len(o.faults) <= maxShrunkFaults || isNotable(f)
 }
 
 // bugSwitch is the ID of the switch for the injected bugs.
@@ -90,7 +83,7 @@ func (o *original) edit(a address) (replay.Recording, []page.Switch, error) {
 		rec.Inject = ""
 	}
 	for _, f := range o.faults {
-		if o.hasSwitch(f) && !board.add(f.Decisions[0].String(), f.Text, f.At) {
+		if !board.add(f.Decisions[0].String(), f.Text, f.At) {
 			rec = rec.Without(f)
 		}
 	}
@@ -142,7 +135,7 @@ func (o *original) editSteps(board *switchboard, added []string) ([]steps.Step, 
 }
 
 // excuse marks the faults of rec that have lost their effect through an edit as optional, because the command
-// line would otherwise reject the saved file. That does not change the run. It returns the affected switches.
+// line would otherwise reject the saved file. That does not change the run. It returns the affected faults.
 func (o *original) excuse(rec *replay.Recording, result *cluster.Result) (lost []string) {
 	listed := choice.NewSchedule(rec.Decisions)
 	made := choice.NewSchedule(result.Decisions)
@@ -155,7 +148,7 @@ func (o *original) excuse(rec *replay.Recording, result *cluster.Result) (lost [
 				rec.Optional[d.Identity] = true
 			}
 		}
-		if len(rec.Optional) > before && o.hasSwitch(f) {
+		if len(rec.Optional) > before {
 			lost = append(lost, f.Text)
 		}
 	}

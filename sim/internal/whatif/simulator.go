@@ -37,7 +37,7 @@ type Simulator struct {
 const MaxRequestBytes = 64 << 10
 
 // maxSiteEvents bounds the time and the memory that a link to the static site can consume.
-const maxSiteEvents = 150_000
+const maxSiteEvents = 100_000
 
 // savedFile is the name under which the page saves a run.
 const savedFile = "what-if.scenario"
@@ -179,6 +179,9 @@ func (s *Simulator) describe(e *page.Editor, t *timeline.Timeline, r *cluster.Re
 	}
 	e.Hash = fmt.Sprintf("%016x", r.Hash)
 	data, history, err := Describe(s.Name, t.Between(from, 0), r)
+	if s.original.rec.Random {
+		data.Decisions = nil // the steps have switches, and the rest is incidental
+	}
 	data.Editor = e
 	data.Commit = s.Commit
 	data.Replay = s.Command + " " + savedFile

@@ -79,7 +79,9 @@ func TestClearedFaultOfASeedLeavesEarlierEventsIdentical(t *testing.T) {
 	require.Equal(t, fmt.Sprintf("%016x", sim.Run(7).Hash), before.Editor.Hash)
 	require.Empty(t, before.Editor.Warnings)
 	switches := before.Editor.Switches
-	for _, k := range []int{len(switches) / 4, len(switches) / 2} {
+	for _, word := range []string{" brings ", " stays down "} {
+		k := slices.IndexFunc(switches, func(s page.Switch) bool { return strings.Contains(s.Text, word) })
+		require.GreaterOrEqual(t, k, 0, word)
 		fault := switches[k]
 		after := open(t, s, "run=7&clear="+url.QueryEscape(fault.ID), "run=7")
 		require.False(t, after.Editor.Switches[k].On)
@@ -137,7 +139,7 @@ func TestLongRunIsRefusedInsteadOfPassing(t *testing.T) {
 		t.Skip("simulates the maximum number of events")
 	}
 	_, err := send(t, siteWithoutBugs(), "run=healthy&add=at 990s: kill n1", "")
-	require.ErrorContains(t, err, "more than 150000 events")
+	require.ErrorContains(t, err, "more than 100000 events")
 }
 
 // The captions name nodes and times, which a change to the protocol can invalidate. If this test fails,

@@ -189,8 +189,8 @@ function fillLines() {
 }
 
 function fillDecisions() {
-  // The editor lists the faults of a large run, without its thousands of ordinary delays.
-  $("decisions-panel").hidden = Boolean(D.editor) && D.decisions.length > NUMBERED;
+  // The editor has its own list, and needs this one only to explain the numbered markers.
+  $("decisions-panel").hidden = Boolean(D.editor) && (D.decisions.length === 0 || D.decisions.length > NUMBERED);
   if ($("decisions-panel").hidden) return;
   $("count").textContent = "injected faults and delays: " + D.decisions.length;
   const most = 3000;
