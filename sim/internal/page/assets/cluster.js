@@ -22,7 +22,7 @@ function layOutCluster() {
   const cardWidth = narrow ? 118 : 216;
   const cardHeight = 92;
   const lastRow = Math.floor(count / 2);
-  const rowHeight = Math.max(cardHeight + 24, 220 / Math.max(lastRow, 1));
+  const rowHeight = Math.max(cardHeight + 64, 220 / Math.max(lastRow, 1));
   const radius = Math.min((pictureWidth - cardWidth) / 2, 270);
   logCells = narrow ? 4 : 8;
   $("cluster").style.height = lastRow * rowHeight + cardHeight + "px";

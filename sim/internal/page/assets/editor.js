@@ -98,7 +98,9 @@ function replaceRun({ data, history }) {
 function openRun() {
   pause();
   failure();
-  if (D.failed?.length) moveTo(D.failed.at(-1).begin); // the history is checked after all nodes have stopped
+  // The history is checked after all nodes have stopped, so the offending call is more useful than that time.
+  const offendingCall = D.failed?.find(call => D.failure.text.split("\n")[0].includes(call.text));
+  if (offendingCall) moveTo(offendingCall.begin);
   if (D.failure) return;
   show(0, Math.min(T.end * 1.06, D.lease * width() / LEASE_WIDTH));
   moveTo(D.editor.difference?.at ?? 0);
