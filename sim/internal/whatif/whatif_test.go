@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/sim"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/page"
 	"github.com/openvstorage/arakoon-go/sim/internal/replay"
 	"github.com/openvstorage/arakoon-go/sim/internal/timeline"
@@ -135,11 +136,13 @@ func TestBadAddressIsRefused(t *testing.T) {
 }
 
 func TestLongRunIsRefusedInsteadOfPassing(t *testing.T) {
-	if testing.Short() {
-		t.Skip("simulates the maximum number of events")
+	s := siteWithoutBugs()
+	s.Run = func(w *cluster.World) cluster.Result {
+		w.Limit /= 100 // keeps the test short
+		return w.Run()
 	}
-	_, err := send(t, siteWithoutBugs(), "run=healthy&add=at 990s: kill n1", "")
-	require.ErrorContains(t, err, "more than 100000 events")
+	_, err := send(t, s, "run=healthy", "")
+	require.ErrorContains(t, err, "more than 1000 events")
 }
 
 // The captions name nodes and times, which a change to the protocol can invalidate. If this test fails,

@@ -1,8 +1,7 @@
 //go:build js && wasm && mutants
 
-// Command wasm is the simulator of the static site, which .ci/site builds. It runs in a Web Worker, and
-// exposes [whatif.Simulator.Handle] as the JavaScript function simulate.
-package main
+// Package wasm connects the simulator to the Web Worker of the static site.
+package wasm
 
 import (
 	"runtime/debug"
@@ -12,10 +11,8 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/whatif"
 )
 
-// commit is set by the linker.
-var commit string
-
-func main() {
+// Main exposes [whatif.Simulator.Handle] as the JavaScript function simulate, and never returns.
+func Main(commit string) {
 	// Garbage collection is slow in WebAssembly, which has a single thread.
 	debug.SetGCPercent(400)
 	debug.SetMemoryLimit(512 << 20)
