@@ -43,6 +43,14 @@ func open(t *testing.T, s *Simulator, address, previous string) *page.Data {
 	return r.Data
 }
 
+// sampled returns only the first case in the short form of the tests.
+func sampled(cases ...string) []string {
+	if testing.Short() {
+		return cases[:1]
+	}
+	return cases
+}
+
 func eventsBefore(data *page.Data, at int64) []trace.Event {
 	return slices.DeleteFunc(slices.Clone(data.Timeline.Entries), func(e trace.Event) bool { return e.At >= at })
 }
@@ -62,10 +70,10 @@ func TestAddedFaultLeavesEarlierEventsIdentical(t *testing.T) {
 	const cleared = "clear=1. at 3s: kill the master for 3s"
 	s := siteWithoutBugs()
 	before := open(t, s, cleared, "")
-	for _, fault := range []string{
+	for _, fault := range sampled(
 		"kill n1 for 1s", "partition n1 for 1s", "when there is a master: pause the master for 200ms",
 		"slow the disk of n1 for 1s", "damage the disk of n1", "wipe the disk of n1",
-	} {
+	) {
 		after := open(t, s, cleared+"&add=at 2.500s: "+fault, cleared)
 		require.Empty(t, after.Editor.Warnings, fault)
 		require.Equal(t, eventsBefore(before, at), eventsBefore(after, at), fault)
@@ -80,7 +88,7 @@ func TestClearedFaultOfASeedLeavesEarlierEventsIdentical(t *testing.T) {
 	require.Equal(t, fmt.Sprintf("%016x", sim.Run(7).Hash), before.Editor.Hash)
 	require.Empty(t, before.Editor.Warnings)
 	switches := before.Editor.Switches
-	for _, word := range []string{" brings ", " stays down "} {
+	for _, word := range sampled(" brings ", " stays down ") {
 		k := slices.IndexFunc(switches, func(s page.Switch) bool { return strings.Contains(s.Text, word) })
 		require.GreaterOrEqual(t, k, 0, word)
 		fault := switches[k]
@@ -155,7 +163,7 @@ func TestGuidedScenariosPassAndMatchTheirCaptions(t *testing.T) {
 		"paused-master": "- n2 n2 - n1 n1 n1",
 		"power-loss":    "- n2 - - n2 n2",
 	}
-	for _, name := range tour {
+	for _, name := range sampled(tour...) {
 		data := open(t, siteWithoutBugs(), "run="+name, "")
 		require.Nil(t, data.Failure, name)
 		require.Empty(t, data.Editor.Warnings, name)
