@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
@@ -26,9 +27,8 @@ type original struct {
 func newOriginal(run string, rec replay.Recording, result *cluster.Result) *original {
 	o := &original{run: run, rec: rec, outcomes: steps.Of(result).Outcomes}
 	recorded := replay.Recorded(result)
-	drawn := func(f replay.Fault) bool { return !f.Ordinary && len(f.Decisions) > 0 }
 	if rec.Random {
-		if !slices.ContainsFunc(recorded.Faults(), drawn) {
+		if rec.Scenario != "" && !slices.ContainsFunc(recorded.Faults(), isNotable) {
 			return o
 		}
 		// A fault that is drawn from the seed can be cleared only if all decisions are listed.
@@ -46,6 +46,17 @@ func newOriginal(run string, rec replay.Recording, result *cluster.Result) *orig
 	}
 	o.faults = slices.DeleteFunc(o.rec.Faults(), func(f replay.Fault) bool { return len(f.Decisions) == 0 })
 	return o
+}
+
+// incidentalKinds lists the decisions that every random run makes, or that only follow from another fault.
+// A scenario without other random faults keeps drawing from its seed, and has switches only for its steps.
+var incidentalKinds = []choice.DecisionKind{
+	choice.DecideClockRate, choice.DecideClockRateDuration, choice.DecideDown, choice.DecideCrashOps,
+	choice.DecideImage, choice.DecideTimersFirst, choice.DecideRedial,
+}
+
+func isNotable(f replay.Fault) bool {
+	return len(f.Decisions) > 0 && !f.Ordinary && !slices.Contains(incidentalKinds, f.Decisions[0].Kind)
 }
 
 // bugSwitch is the ID of the switch for the injected bugs.
@@ -106,6 +117,10 @@ func (o *original) editSteps(board *switchboard, added []string) ([]steps.Step, 
 		if step.IsFault() && !board.add(fmt.Sprintf("%d. %s", k+1, step.Text), step.Text, at) {
 			all = steps.Without(all, k)
 		}
+	}
+	if len(all) == 0 && o.rec.Scenario != "" {
+		// A scenario needs a step. This one cannot change the run before the first cleared step.
+		all = []steps.Step{{Text: fmt.Sprintf("at %v: wait 0s", time.Duration(o.outcomes[0].At))}}
 	}
 	for _, text := range added {
 		step, err := steps.Parse(text, 0, nil)

@@ -37,7 +37,7 @@ type Simulator struct {
 const MaxRequestBytes = 64 << 10
 
 // maxSiteEvents bounds the time and the memory that a link to the static site can consume.
-const maxSiteEvents = 150_000
+const maxSiteEvents = 100_000
 
 // savedFile is the name under which the page saves a run.
 const savedFile = "what-if.scenario"
@@ -156,14 +156,19 @@ func (s *Simulator) simulate(fragment string) (response, error) {
 	s.lastTrace = t.Entries
 
 	editor.FaultsEnd = w.End()
-	if !a.edited() {
-		editor.Captions = s.original.captions
-	} else if lost := s.original.excuse(&rec, &result); len(lost) > 0 {
+	var lost []string
+	if a.edited() {
+		lost = s.original.excuse(&rec, &result)
 		editor.Schedule = rec.Text()
 		parsed.Optional = rec.Optional
-		editor.Warnings = []string{fmt.Sprintf("Faults that have lost their effect: %d. The first is: %s", len(lost), lost[0])}
+	} else {
+		editor.Captions = s.original.captions
 	}
-	editor.Warnings = append(parsed.Unapplied(&result), editor.Warnings...)
+	editor.Warnings = parsed.Unapplied(&result)
+	if len(lost) > 0 {
+		warning := fmt.Sprintf("Faults that have lost their effect: %d. The first is: %s", len(lost), lost[0])
+		editor.Warnings = append(editor.Warnings, warning)
+	}
 	return s.describe(editor, t, &result, rec.Inject)
 }
 
@@ -174,6 +179,9 @@ func (s *Simulator) describe(e *page.Editor, t *timeline.Timeline, r *cluster.Re
 	}
 	e.Hash = fmt.Sprintf("%016x", r.Hash)
 	data, history, err := Describe(s.Name, t.Between(from, 0), r)
+	if s.original.rec.Random {
+		data.Decisions = nil // the steps have switches, and the rest is incidental
+	}
 	data.Editor = e
 	data.Commit = s.Commit
 	data.Replay = s.Command + " " + savedFile
