@@ -66,6 +66,12 @@ func Format(request any) string {
 		return c.User + ": " + Format(c.Update)
 	case command.QueryAs:
 		return c.User + ": " + Format(c.Query)
+	case command.Sequence:
+		var steps []string
+		for _, step := range c.Updates {
+			steps = append(steps, Format(step))
+		}
+		return "Sequence{" + strings.Join(steps, ", ") + "}"
 	default:
 		return strings.TrimPrefix(fmt.Sprintf("%T%+q", c, c), "command.")
 	}

@@ -159,8 +159,8 @@ func (f *logChecker) checkInstance(i core.Instance, steps []step) error {
 	for _, o := range f.at[i] {
 		if o.Query != nil {
 			if want := f.store.query(o.Query); !QueryResultAgrees(o.Response, want) {
-				return fmt.Errorf("history: %v does not match the state after instance %d, for which the model returns %v%s",
-					o, i, want, f.recentUpdates(o))
+				return fmt.Errorf("a read of client %d does not match the state after instance %d\n"+
+					"Actual: %v\nRequired: the model returns %v%s", o.Client, i, o, want, f.recentUpdates(o))
 			}
 			o.step = queryStep
 			continue
@@ -169,8 +169,8 @@ func (f *logChecker) checkInstance(i core.Instance, steps []step) error {
 			return !s.taken && s.encoded == o.encoded && ResultAgrees(o.Update, o.Result, s.result)
 		})
 		if k < 0 {
-			return fmt.Errorf("history: %v was not executed in instance %d with that result: %s%s",
-				o, i, describeOutcome(steps, o.encoded), f.recentUpdates(o))
+			return fmt.Errorf("client %d received a result, but its update was not executed in instance %d with that result\n"+
+				"Actual: %v\nAccording to the log, %s%s", o.Client, i, o, describeOutcome(steps, o.encoded), f.recentUpdates(o))
 		}
 		steps[k].taken = true
 		o.step = k + 1
@@ -275,7 +275,8 @@ func checkRealTimeOrder(ops []*operation) error {
 			bound = earlier.boundAtMaster()
 		}
 		if o.instance < bound || o.instance == bound && o.Update != nil {
-			return fmt.Errorf("history: %v is at instance %d, but began after an operation at instance %d had returned: %v", o, o.instance, earlier.instance, earlier)
+			return fmt.Errorf("an operation of client %d is at instance %d, but began after an operation at instance %d had returned\n"+
+				"Earlier: %v\nLater: %v", o.Client, o.instance, earlier.instance, earlier, o)
 		}
 	}
 	return nil

@@ -25,11 +25,12 @@ func TestChartJob_TheJobOfAnEarlierUpgradeChangesNothing(t *testing.T) {
 }
 
 func TestChartJob_ShrinksOnlyToALiveMajority(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits for a node to be reported as down")
-	}
 	t.Parallel()
-	for _, down := range []int{1, 2} {
+	nodes := []int{1, 2}
+	if testing.Short() {
+		nodes = nodes[:1]
+	}
+	for _, down := range nodes {
 		m := newMachines(t)
 		name := fmt.Sprint("arakoon_", down)
 		m.bootstrap(fileOf("", 0, 1, 2), 0, 1, 2)
