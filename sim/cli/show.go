@@ -144,7 +144,7 @@ func (f *showFilter) writePage(cmd *cobra.Command, src *source, file string, t *
 		from = start
 		fmt.Fprintf(cmd.ErrOrStderr(), "the run is long, so the page begins at %s. Use --from 0s to include the whole run\n", micros(from))
 	}
-	html, err := renderPage(t.Between(from, int64(f.to)), r, src.name(cmd, r))
+	html, err := renderPage(t.Between(from, int64(f.to)), r, src.name(cmd, r), src.incomplete(r))
 	if err != nil {
 		return err
 	}
@@ -159,12 +159,13 @@ func (f *showFilter) writePage(cmd *cobra.Command, src *source, file string, t *
 
 // renderPage returns the HTML page for a run. name holds the command-line arguments that identify
 // the run.
-func renderPage(t *timeline.Timeline, r *cluster.Result, name string) ([]byte, error) {
+func renderPage(t *timeline.Timeline, r *cluster.Result, name string, incomplete bool) ([]byte, error) {
 	run, _, _ := strings.Cut(name, " ")
 	data, history, err := whatif.Describe(run, t, r)
 	if err != nil {
 		return nil, err
 	}
+	data.Incomplete = incomplete
 	data.Commit = commit()
 	data.Replay = program + " replay " + name
 	return page.Render(data, history)

@@ -32,6 +32,9 @@ type Data struct {
 	Failed    []timeline.Call      `json:"failed"` // calls that cannot be linearized
 	Disputed  []timeline.HeldValue `json:"disputed"`
 
+	// Incomplete is true if a step or a fault did not run, so that the run does not pass.
+	Incomplete bool `json:"incomplete"`
+
 	// Program reports whether the run tests a user's program. If so, the main panel is a table of
 	// Timeline.Calls, and protocol details are hidden until the reader asks for them. Decisions
 	// lists the injected faults. The page derives elections and restarts from Timeline.Tracks.

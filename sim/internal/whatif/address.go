@@ -22,7 +22,7 @@ const maxEdits = 100
 // addable matches the steps that the page's buttons produce. An address may contain nothing else, because
 // options and workloads can make a single event arbitrarily expensive.
 var addable = regexp.MustCompile(`^at [0-9.]{1,12}s: (when there is a master: )?` +
-	`(kill|partition|pause|(slow|damage|wipe) the disk of) (n[0-9]|the master)( for [0-9]{1,3}m?s)?$`)
+	`(kill|partition|pause|(slow|damage|wipe) the disk of) (n[0-9]|the master)( for ([0-9]{1,3}m|1?[0-9])s)?$`)
 
 func parseAddress(fragment string) (address, error) {
 	values, err := url.ParseQuery(fragment)

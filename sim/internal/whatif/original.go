@@ -21,14 +21,19 @@ type original struct {
 	faults   []replay.Fault  // the faults that consist of decisions
 	outcomes []steps.Outcome // one for each step
 	captions []page.Caption
+
+	// faultsEnd is the end of the fault injection phase. A later fault would prolong that phase, and so would
+	// change the events before the fault.
+	faultsEnd int64
+	effective choice.Schedule // the decisions that had an effect
 }
 
 // newOriginal prepares a recording for editing. The result of its run supplies the times of the faults.
 func newOriginal(run string, rec replay.Recording, result *cluster.Result) *original {
-	o := &original{run: run, rec: rec, outcomes: steps.Of(result).Outcomes}
+	o := &original{run: run, rec: rec, outcomes: steps.Of(result).Outcomes, effective: effectiveIn(result)}
 	recorded := replay.Recorded(result)
 	if rec.Random {
-		if rec.Scenario != "" && !slices.ContainsFunc(recorded.Faults(), isNotable) {
+		if rec.Scenario != "" && !slices.ContainsFunc(recorded.Faults(), o.isNotable) {
 			return o
 		}
 		// A fault that is drawn from the seed can be cleared only if all decisions are listed.
@@ -53,10 +58,17 @@ func newOriginal(run string, rec replay.Recording, result *cluster.Result) *orig
 var incidentalKinds = []choice.DecisionKind{
 	choice.DecideClockRate, choice.DecideClockRateDuration, choice.DecideDown, choice.DecideCrashOps,
 	choice.DecideImage, choice.DecideTimersFirst, choice.DecideRedial,
+	// The recovery checks make these decisions for copies of the disks.
+	choice.DecideImages, choice.DecideCorrupt, choice.DecideCorruptFile, choice.DecideCorruptOffset,
+	choice.DecideCorruptBit, choice.DecideMisread,
 }
 
-func isNotable(f replay.Fault) bool {
-	return len(f.Decisions) > 0 && !f.Ordinary && !slices.Contains(incidentalKinds, f.Decisions[0].Kind)
+func (o *original) isNotable(f replay.Fault) bool {
+	if len(f.Decisions) == 0 || f.Ordinary {
+		return false
+	}
+	first := f.Decisions[0]
+	return o.effective[first.Identity] != 0 && !slices.Contains(incidentalKinds, first.Kind)
 }
 
 // bugSwitch is the ID of the switch for the injected bugs.
@@ -127,6 +139,9 @@ func (o *original) editSteps(board *switchboard, added []string) ([]steps.Step, 
 		if err != nil {
 			return nil, fmt.Errorf("the address adds %q: %w", text, err)
 		}
+		if int64(step.At) >= o.faultsEnd {
+			return nil, fmt.Errorf("the address adds %q, but faults end at %v", text, time.Duration(o.faultsEnd))
+		}
 		if board.add(text, text, int64(step.At)) {
 			all = append(all, step)
 		}
@@ -138,13 +153,13 @@ func (o *original) editSteps(board *switchboard, added []string) ([]steps.Step, 
 // line would otherwise reject the saved file. That does not change the run. It returns the affected faults.
 func (o *original) excuse(rec *replay.Recording, result *cluster.Result) (lost []string) {
 	listed := choice.NewSchedule(rec.Decisions)
-	made := choice.NewSchedule(result.Decisions)
+	effective := effectiveIn(result)
 	rec.Optional = maps.Clone(rec.Optional)
 	for _, f := range o.faults {
 		before := len(rec.Optional)
 		for _, d := range f.Decisions {
-			applied := made[d.Identity] == d.Choice && result.Unapplied[d.Identity] == ""
-			if !f.Ordinary && listed[d.Identity] != 0 && !applied {
+			lostEffect := o.effective[d.Identity] == d.Choice && effective[d.Identity] != d.Choice
+			if !f.Ordinary && listed[d.Identity] != 0 && lostEffect {
 				rec.Optional[d.Identity] = true
 			}
 		}
@@ -153,4 +168,10 @@ func (o *original) excuse(rec *replay.Recording, result *cluster.Result) (lost [
 		}
 	}
 	return lost
+}
+
+// effectiveIn returns the decisions that had an effect in a run.
+func effectiveIn(result *cluster.Result) choice.Schedule {
+	unapplied := func(d choice.Decision) bool { return result.Unapplied[d.Identity] != "" }
+	return choice.NewSchedule(slices.DeleteFunc(slices.Clone(result.Decisions), unapplied))
 }

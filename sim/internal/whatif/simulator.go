@@ -155,7 +155,7 @@ func (s *Simulator) simulate(fragment string) (response, error) {
 	s.lastFragment = fragment
 	s.lastTrace = t.Entries
 
-	editor.FaultsEnd = w.End()
+	editor.FaultsEnd = min(w.End(), s.original.faultsEnd)
 	var lost []string
 	if a.edited() {
 		lost = s.original.excuse(&rec, &result)
@@ -165,11 +165,14 @@ func (s *Simulator) simulate(fragment string) (response, error) {
 		editor.Captions = s.original.captions
 	}
 	editor.Warnings = parsed.Unapplied(&result)
+	incomplete := len(editor.Warnings) > 0
 	if len(lost) > 0 {
 		warning := fmt.Sprintf("Faults that have lost their effect: %d. The first is: %s", len(lost), lost[0])
 		editor.Warnings = append(editor.Warnings, warning)
 	}
-	return s.describe(editor, t, &result, rec.Inject)
+	r, err := s.describe(editor, t, &result, rec.Inject)
+	r.Data.Incomplete = incomplete
+	return r, err
 }
 
 func (s *Simulator) describe(e *page.Editor, t *timeline.Timeline, r *cluster.Result, bugs string) (response, error) {
@@ -211,6 +214,7 @@ func (s *Simulator) loadOriginal(run string) (err error) {
 		return err
 	}
 	s.original = newOriginal(run, source.Recording, &result)
+	s.original.faultsEnd = w.End()
 	s.original.captions = source.captions
 	return nil
 }

@@ -116,10 +116,19 @@ func TestEachStepHasItsOwnSwitch(t *testing.T) {
 	require.Equal(t, []page.Decision{{At: int64(3 * time.Second), Text: "restart n1"}}, data.Decisions)
 }
 
+func TestScenarioWithoutRandomFaultsHasSwitchesOnlyForItsSteps(t *testing.T) {
+	s := simulatorOf(t, "scenario test\noptions nodes=5\nwrite 100 keys\ncut the power of all nodes for 1s")
+	require.Len(t, open(t, s, "", "").Editor.Switches, 1)
+}
+
 func TestFaultWithoutEffectIsReported(t *testing.T) {
 	data := open(t, siteWithoutBugs(), "add=at 4s: pause n2 for 1s", "")
 	require.Len(t, data.Editor.Warnings, 1)
 	require.Contains(t, data.Editor.Warnings[0], "n2 is down")
+	require.True(t, data.Incomplete)
+
+	data = open(t, simulatorOf(t, "slot 99 brings isolate"), "add=at 2s: kill n1 for 1s", "")
+	require.True(t, data.Incomplete, "an edit must not excuse a fault that never had an effect")
 }
 
 func TestBadAddressIsRefused(t *testing.T) {
@@ -131,6 +140,8 @@ func TestBadAddressIsRefused(t *testing.T) {
 		{"clear=bug", "has no fault"},
 		{"add=at 1s: start 10000 writers", "instead of a fault"},
 		{"add=at 1s: kill n1%0Awrite 10000 keys", "instead of a fault"},
+		{"add=at 30s: kill n1", "faults end at"},
+		{"add=at 1s: kill n1 for 999s", "instead of a fault"},
 		{"add=at 99999s: kill n1", "invalid time"},
 		{strings.Repeat("add=at 1s: kill n1&", maxEdits+1), "more than 100 edits"},
 		{strings.Repeat("x", MaxRequestBytes), "too long"},
@@ -139,7 +150,7 @@ func TestBadAddressIsRefused(t *testing.T) {
 		require.ErrorContains(t, err, c.want)
 	}
 	require.Contains(t, string(s.Handle([]byte("{"))), `"error":"Cannot simulate`)
-	_, err := send(t, simulatorOf(t, ""), "run=7", "")
+	_, err := send(t, simulatorOf(t, "seed 1"), "run=7", "")
 	require.ErrorContains(t, err, "runs only")
 }
 

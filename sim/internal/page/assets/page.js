@@ -44,9 +44,12 @@ function fillFailure() {
 }
 
 function fillHeader() {
-  $("check").textContent = D.failure ? D.failure.check : "ok";
-  $("check").classList.toggle("ok", !D.failure);
+  const incomplete = !D.failure && D.incomplete;
+  $("check").textContent = D.failure?.check ?? (incomplete ? "incomplete" : "ok");
+  $("check").classList.toggle("ok", !D.failure && !incomplete);
+  $("check").classList.toggle("incomplete", incomplete);
   if (D.failure) fillFailure();
+  else if (incomplete) $("headline").textContent = "No check failed, but a fault or a step did not run.";
   else $("headline").textContent = "All checks passed.";
   $("facts").append(D.commit ? `commit ${D.commit} · ` : "", element("code", D.replay));
   if (D.options) {
