@@ -295,9 +295,13 @@ func TestConnection_IsClosedIfItKeepsStreamsAfterLosingItsRole(t *testing.T) {
 	conn.recheckRole()
 	require.NoError(t, conn.ctx.Err())
 
+	conn.hashing.Add(1)
 	require.NoError(t, c.root.Admin().AddUser(c.ctx, "root"))
 	nettest.Eventually(t, "the anonymous client has no role", func() bool { return !conn.hasRole() })
 	conn.recheckRole()
+	conn.recheckRole()
+	require.NoError(t, conn.ctx.Err(), "a running password check must be able to finish")
+	conn.hashing.Add(-1)
 	conn.recheckRole()
 	require.Error(t, conn.ctx.Err())
 }

@@ -36,6 +36,8 @@ func (s *Server) Authenticate(ctx context.Context, r *pb.AuthenticateRequest) (*
 	login, correct := s.passwords.checkReturning(policy, r.Name, r.Password, origin)
 	if !correct {
 		correct, err = c.account.CheckPassword(ctx, func() (correct bool) {
+			c.conn.hashing.Add(1)
+			defer c.conn.hashing.Add(-1)
 			login, correct = s.passwords.check(policy, r.Name, r.Password, origin)
 			return correct
 		})

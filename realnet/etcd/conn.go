@@ -33,6 +33,7 @@ type conn struct {
 	roleCheck    atomic.Pointer[time.Timer] // the latest timer for recheckRole, or nil
 	roleCheckDue atomic.Bool                // whether that timer has yet to call recheckRole
 	lostRole     atomic.Bool                // whether the client has had no role since the last recheckRole
+	hashing      atomic.Int64               // number of the client's password checks that are running
 }
 
 func (s *Server) newConn(nc net.Conn) *conn {
@@ -128,7 +129,9 @@ func (c *conn) recheckRole() {
 	}
 	lost := inUse && !hasRole
 	lostBefore := c.lostRole.Swap(lost)
-	if lost && lostBefore {
+	// A slow node must finish a password check that it has begun, or nobody could log in. The Gate lets only a few
+	// checks run at a time, so they cannot keep many connections open.
+	if lost && lostBefore && c.hashing.Load() == 0 {
 		c.server.warnings.Warn("closing a connection that keeps calls open without a role", "client", c.account.Client())
 		c.Evict()
 	}
