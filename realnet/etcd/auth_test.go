@@ -51,6 +51,14 @@ func logIn(ctx context.Context, conn *grpc.ClientConn, name, password string) (t
 	return response.GetToken(), err
 }
 
+// failToLogIn sends wrong credentials, and waits for the pause that follows. The pause is as long as the check was,
+// so with the race detector it can exceed the time for which the next caller without a role may wait.
+func (c *cluster) failToLogIn(node int, name, password string) {
+	_, err := logIn(c.ctx, c.dialWithoutCertificate(node), name, password)
+	require.ErrorIs(c.t, err, rpctypes.ErrGRPCAuthFailed)
+	nettest.Eventually(c.t, "the pause ends", func() bool { return c.pool(node, "logins").Held == 0 })
+}
+
 func (c *cluster) withToken(token string) context.Context {
 	return metadata.AppendToOutgoingContext(c.ctx, rpctypes.TokenFieldNameGRPC, token)
 }
@@ -134,9 +142,7 @@ func (c *cluster) authEnabled(conn *grpc.ClientConn) bool {
 func (c *cluster) badCredentialsGetTheErrorsOfEtcd(node int, conn *grpc.ClientConn) {
 	t := c.t
 	for _, wrong := range [][2]string{{"alice", "wrong"}, {"nobody", "secret"}, {"alice", strings.Repeat("x", command.MaxPasswordBytes+1)}} {
-		// On one connection, the slow hashes would add up to the grace period of a caller without a role.
-		_, err := logIn(c.ctx, c.dialWithoutCertificate(node), wrong[0], wrong[1])
-		require.ErrorIs(t, err, rpctypes.ErrGRPCAuthFailed)
+		c.failToLogIn(node, wrong[0], wrong[1])
 	}
 	require.EqualValues(t, 3, c.ports[node].Stats().FailedLogins)
 	require.Error(t, c.root.Admin().SetPassword(c.ctx, "alice", strings.Repeat("x", command.MaxPasswordBytes+1)))
@@ -214,8 +220,7 @@ func (c *cluster) aNewPasswordEndsTheStreams(node int, conn *grpc.ClientConn, to
 	_, err = keepAlives.Recv()
 	require.ErrorIs(t, err, rpctypes.ErrGRPCInvalidAuthToken)
 	conn = c.dialWithoutCertificate(node)
-	_, err = logIn(c.ctx, conn, "alice", "secret")
-	require.ErrorIs(t, err, rpctypes.ErrGRPCAuthFailed)
+	c.failToLogIn(node, "alice", "secret")
 
 	token, err = logIn(ctx, conn, "alice", "new")
 	require.NoError(t, err)
