@@ -20,8 +20,8 @@ const (
 	// ShortScanWork respectively. Such reads pin a view of the store. A read holds only one of them.
 	ShortScans
 	LongScans
-	// Processors counts the scans and decompressions that are running. A scan offers its processor to
-	// others after every Quantum of work.
+	// Processors counts the scans that are running. A scan offers its processor to others after
+	// every Quantum of work.
 	Processors
 	// Logins counts the password checks that are running. See Controller.EndLogin.
 	Logins

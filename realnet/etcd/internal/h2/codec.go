@@ -99,12 +99,8 @@ func (s *Server) inflate(ctx context.Context, account *guard.Account, body []byt
 		return nil, claim, err
 	}
 	if length > bulkBufferBytes {
-		// A few bytes can request much work, so decompression shares the processors of the scans.
-		processor := account.NewClaim(admission.Processors)
-		if err := processor.Acquire(ctx, 1); err != nil {
-			return nil, claim, transport.AdmissionError(err)
-		}
-		defer processor.Release()
+		s.inflating.Lock()
+		defer s.inflating.Unlock()
 	}
 	r, err := gzip.NewReader(bytes.NewReader(body))
 	if err != nil {

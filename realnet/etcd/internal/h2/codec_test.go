@@ -9,7 +9,6 @@ import (
 	"net"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -120,9 +119,8 @@ func TestCountSteps_LimitsTheDepth(t *testing.T) {
 	}
 }
 
-func TestInflate_StaysWithinItsClaims(t *testing.T) {
-	gate := guard.NewGate(admission.Limits{Memory: admission.MinMemory, Processors: 1}, slog.New(slog.DiscardHandler))
-	ctx := t.Context()
+func TestInflate_StopsAtTheLengthThatItHasClaimed(t *testing.T) {
+	gate := guard.NewGate(admission.Limits{Memory: admission.MinMemory}, slog.New(slog.DiscardHandler))
 	try := func(length int, stated uint32, hasRole bool) error {
 		var body bytes.Buffer
 		w := gzip.NewWriter(&body)
@@ -130,7 +128,7 @@ func TestInflate_StaysWithinItsClaims(t *testing.T) {
 		require.NoError(t, w.Close())
 		binary.LittleEndian.PutUint32(body.Bytes()[body.Len()-4:], stated)
 		account := gate.Open("alice", &net.TCPAddr{}, func() bool { return hasRole })
-		content, claim, err := new(Server).inflate(ctx, account, body.Bytes(), &pb.PutRequest{}, nil)
+		content, claim, err := new(Server).inflate(t.Context(), account, body.Bytes(), &pb.PutRequest{}, nil)
 		defer claim.Release()
 		if err == nil {
 			require.Len(t, content, length)
@@ -145,12 +143,4 @@ func TestInflate_StaysWithinItsClaims(t *testing.T) {
 	require.ErrorContains(t, try(3<<20, 3<<20, true), transport.MessageTooLargePrefix)
 	require.ErrorIs(t, try(3<<20, 10, true), errBadGzip)
 	require.ErrorIs(t, try(10, 1000, true), errBadGzip)
-
-	busy := gate.Open("bob", &net.TCPAddr{}, func() bool { return true }).NewClaim(admission.Processors)
-	require.NoError(t, busy.Acquire(ctx, 1))
-	defer busy.Release()
-	require.NoError(t, try(1000, 1000, true))
-	ctx, cancel := context.WithTimeout(ctx, 10*time.Millisecond)
-	defer cancel()
-	require.Error(t, try(1<<20, 1<<20, true), "a large request must wait for a processor")
 }

@@ -36,6 +36,9 @@ type Server struct {
 	draining          context.Context // cancelled by Drain
 	drain             func()
 	bytesIn, bytesOut atomic.Uint64
+	// inflating confines the decompression of large requests to one processor. A few bytes can request much of that
+	// work. The waiting requests hold claims, so their number is limited and shared among the clients.
+	inflating sync.Mutex
 }
 
 // NewServer returns a Server that is ready to serve. The caller must close it.
