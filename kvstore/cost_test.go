@@ -12,6 +12,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
 // large is a value size that exceeds both a page and the size that a result copies.
@@ -293,5 +294,27 @@ func TestQueryWithin_ReportsLongWalks(t *testing.T) {
 			return true
 		})
 		require.GreaterOrEqual(t, told, 9, "how often %T says that it passes %d deleted keys", q, 10*LongScanEntries)
+	}
+}
+
+// noTurn is a meter that grants any memory, but stops a read before it handles a large value.
+type noTurn struct{}
+
+func (noTurn) Work(n int64) bool  { return n < large }
+func (noTurn) Hold(int, int) bool { return true }
+func (noTurn) Drop(int, int)      {}
+
+// The value is in no checkpoint yet, so a read can copy it without loading it.
+func TestQueryMetered_StoppedReadCopiesNoValue(t *testing.T) {
+	s := storeWithKeys()
+	applyValue(s, updatesValue(envelope(mvcc.Put{Key: "big", Value: make([]byte, large)})))
+	view := s.View().(*View)
+	defer view.Release()
+	span := mvcc.Span{Key: "big"}
+	for _, q := range []mvcc.Request{mvcc.Range{Span: span}, mvcc.Events{Span: span, After: 1}} {
+		var result mvcc.Result
+		bytes := allocated(func() { result = mvcc.QueryMetered(view.MVCC(), q, 1<<30, noTurn{}) })
+		require.Equal(t, mvcc.ErrTooMuchWork, result.Refusal, "%T", q)
+		require.Less(t, bytes, uint64(large/2), "%T", q)
 	}
 }

@@ -193,10 +193,12 @@ func (s *state) fetchAll(versions []version) {
 
 // entries loads the values of versions and returns them as entries for a result.
 func (s *state) entries(versions []version) []Entry {
-	if len(versions) == 0 {
+	s.fetchAll(versions)
+	// A read that its meter has stopped has no turn. If it still copied its values, thousands of such reads could
+	// occupy all processors.
+	if len(versions) == 0 || s.refusal != 0 {
 		return nil
 	}
-	s.fetchAll(versions)
 	entries := make([]Entry, len(versions))
 	for i := range versions {
 		entries[i] = versions[i].entry()

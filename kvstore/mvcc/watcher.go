@@ -220,6 +220,9 @@ func (l eventValues) fill(s *state, events []Event) {
 		l = l[:len(l)-1]
 	}
 	s.fetch(len(l), func(i int) *version { return &l[i].version })
+	if s.refusal != 0 { // see state.entries
+		return
+	}
 	for i := range l {
 		if v := &l[i]; v.previous {
 			events[v.event].Previous = v.version.entry()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"net/http"
+	"runtime"
 	"strconv"
 	"strings"
 	"sync"
@@ -71,10 +72,19 @@ func field(f *http2.MetaHeadersFrame, name string) string {
 	return ""
 }
 
+// streamsPerTurn is the number of requests after which the reader lets other goroutines run. Starting a handler is
+// much cheaper than running it, and Go schedules goroutines in order of arrival. One connection could otherwise put
+// thousands of handlers ahead of each step of the event loop and of other clients' requests.
+const streamsPerTurn = 16
+
 // openStream starts the handler of a new request, or refuses the request.
 func (c *conn) openStream(f *http2.MetaHeadersFrame) error {
 	if err := c.client.AwaitTurn(); err != nil {
 		return err
+	}
+	c.reader.opened++
+	if c.reader.opened%streamsPerTurn == 0 {
+		runtime.Gosched()
 	}
 	c.handlers <- struct{}{} // waits only for the handlers of closed streams, which have been cancelled
 	st := &stream{conn: c, id: f.StreamID, window: streamWindowBytes, ended: f.StreamEnded()}

@@ -61,6 +61,7 @@ type frameReader struct {
 	received   int64  // total length of all DATA frames
 	refunded   int64  // part of received for which the connection's window has been opened again
 	lastStream uint32 // highest stream that the client has begun
+	opened     int    // number of requests, including those that admission has refused
 }
 
 // Read implements io.Reader.
