@@ -66,7 +66,7 @@ var (
 	mEtcdWatchers     = gauge("etcd_watchers", "Number of watchers across all streams on etcd_port.")
 	mEtcdBuffered     = gauge("etcd_buffered_bytes", "Memory for requests and responses on all client ports. See arakoon_admission_held for details.", "kind")
 	mEtcdFailedLogins = counter("etcd_logins_failed", "Number of logins on etcd_port that were refused for a wrong password or an unknown user.")
-	mEtcdEvicted      = counter("etcd_connections_evicted", "Number of connections to etcd_port that were closed because a transfer had stalled. See arakoon_admission_stalls_total for details.")
+	mEtcdEvicted      = counter("etcd_connections_evicted", "Number of stalled transfers that were ended on all client ports. See arakoon_admission_stalls_total for details.")
 )
 
 // etcd emits the etcd metrics. It does nothing if p is nil.

@@ -112,6 +112,14 @@ func (s *Server) Stats() backend.Stats {
 		BytesOut:      s.h2.BytesOut(),
 		FailedUpdates: s.failedUpdates.Load(),
 	}
+	for _, pool := range s.cfg.Gate.Stats() {
+		st.Evicted += pool.Stalls
+		if strings.HasSuffix(pool.Name, "_requests") {
+			st.RequestBytes += pool.Held
+		} else if strings.HasSuffix(pool.Name, "_responses") {
+			st.ResponseBytes += pool.Held
+		}
+	}
 	for method, m := range s.meters { // the result is sorted below
 		if one := m.stats(method); one.InFlight > 0 || len(one.Ended) > 0 {
 			st.Methods = append(st.Methods, one)

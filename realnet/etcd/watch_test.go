@@ -219,6 +219,9 @@ func TestWatch_AStreamThatIsNotReadCannotKeepRequestMemory(t *testing.T) {
 	large := &pb.WatchCreateRequest{Key: make([]byte, 1<<20)}
 	require.NoError(t, stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: large}}))
 	nettest.Eventually(t, "the request is admitted", func() bool { return c.pool(0, "large_requests").Held > 0 })
+	stats := c.ports[0].Stats()
+	require.Greater(t, stats.RequestBytes, int64(1<<20))
+	require.Greater(t, stats.ResponseBytes, int64(guard.DefaultWatchRoundBytes))
 
 	other := gate.Open("other", &net.TCPAddr{}, func() bool { return true })
 	defer other.Close()
@@ -226,4 +229,5 @@ func TestWatch_AStreamThatIsNotReadCannotKeepRequestMemory(t *testing.T) {
 	require.NoError(t, claim.Acquire(c.ctx, gate.MaxClaim(admission.Requests)))
 	claim.Release()
 	require.EqualValues(t, 1, c.pool(0, "large_requests").Stalls)
+	require.EqualValues(t, 1, c.ports[0].Stats().Evicted)
 }

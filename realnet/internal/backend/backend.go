@@ -48,9 +48,9 @@ type Port interface {
 type Stats struct {
 	Connections   int64         `json:"connections"` // open connections
 	Watchers      int           `json:"watchers"`
-	RequestBytes  int64         `json:"request_bytes"` // request memory in use beyond the per-connection allowance
-	ResponseBytes int64         `json:"answer_bytes"`  // response memory in use beyond the per-connection allowance
-	Evicted       uint64        `json:"evicted"`       // connections closed to reclaim memory
+	RequestBytes  int64         `json:"request_bytes"` // request memory in use on all client ports
+	ResponseBytes int64         `json:"answer_bytes"`  // response memory in use on all client ports
+	Evicted       uint64        `json:"evicted"`       // stalled transfers that were ended, on all client ports
 	FailedLogins  uint64        `json:"failed_logins"` // logins with a wrong password or an unknown user
 	Methods       []MethodStats `json:"methods"`       // methods that have been called, sorted by name
 
