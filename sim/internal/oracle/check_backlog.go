@@ -19,7 +19,10 @@ func CheckRepeats(sent []core.Envelope, inputs int) *Violation {
 		return nil
 	}
 	type messageKey struct {
-		to   core.Seat
+		to core.Seat
+		// disk is the addressed disk of that peer. A node ignores messages to its other disks, so a reply to a
+		// delayed request of an earlier disk cannot be merged with one to the present disk.
+		disk core.Incarnation
 		text string
 		// life is the process ID in an Identity message. Replies to different processes of the same
 		// peer do not count as repeats.
@@ -30,7 +33,7 @@ func CheckRepeats(sent []core.Envelope, inputs int) *Violation {
 		if _, vote := sent[i].Msg.(*core.Accepted); vote {
 			continue // votes are small and cumulative, so repeats are harmless
 		}
-		m := messageKey{to: sent[i].To, text: Describe(sent[i].Msg)}
+		m := messageKey{to: sent[i].To, disk: sent[i].ToInc, text: Describe(sent[i].Msg)}
 		if id, ok := sent[i].Msg.(*core.Identity); ok {
 			m.life = id.ProcessID
 		}
