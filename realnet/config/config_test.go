@@ -146,6 +146,7 @@ func TestLoadRefusesWhatArakoonRefuses(t *testing.T) {
 		{"fractional lease", global + "lease_period = 0.75\n" + a + b, "lease_period = 0.75: must be a whole number of seconds", ExitConfig},
 		{"comment after a list", strings.Replace(global, "a, b", "a, b # mine", 1) + a + b, `cluster: "#" is parsed as a list element, not as a comment; put the comment on a line of its own`, ExitSyntax},
 		{"disk timeout", global + "disk_timeout = 500ms\n" + a + b, "disk_timeout = 500ms: must be between 1s and 1h", ExitConfig},
+		{"token TTL with a unit", global + "etcd_auth_token_ttl = 500ms\n" + a + b, "500ms: must be between 1s", ExitConfig},
 		{"lease in ms", global + "lease_period_ms = 7\n" + a + b, "lease_period_ms = 7: must be between 100 and 3600000", ExitConfig},
 		{"unknown master", global + "master = z\n" + a + b, "'z' needs to have a config section [z]", ExitConfig},
 		{"two kinds of masters", global + "master = a\npreferred_masters = a\n" + a + b, "'master' and 'preferred_masters' are incompatible", ExitConfig},

@@ -33,7 +33,7 @@ func (l *loader) store(cfg *Config, global *Section) {
 	cfg.RetentionBytes = l.size(global, "log_retention", 0, maxRetention, -1)
 	cfg.RetentionEntries = uint64(l.int(global, "log_retention_entries", 0, 1<<62))
 	cfg.EnableEtcd = l.bool(global, "enable_etcd")
-	cfg.EtcdTokenTTL = time.Duration(l.int(global, "etcd_auth_token_ttl", 1, 1_000_000_000)) * time.Second
+	cfg.EtcdTokenTTL = l.duration(global, "etcd_auth_token_ttl", time.Second, 1_000_000_000*time.Second)
 	cfg.EtcdMaxTxnOps = int(l.int(global, "etcd_max_txn_ops", 1, HighestEtcdTxnOps))
 	cfg.EtcdMaxRequestBytes = int(l.size(global, "etcd_max_request_bytes", 1<<10, HighestEtcdRequestBytes, 0))
 	cfg.HistoryBytes = l.size(global, "history_bytes", 0, maxRetention, 0)
