@@ -77,17 +77,31 @@ func PauseWithClock(t testing.TB, c *localcluster.Cluster, nodes ...string) (res
 		}
 		resumeProcesses()
 		for _, node := range nodes {
-			require.NoError(t, Poll(t.Context(), Timeout, func() error {
-				if lastReading.get(t, c, node) == readings[node] {
-					return fmt.Errorf("%s has not read its clock since the pause", node)
-				}
-				return nil
-			}))
-			reading := lastReading.get(t, c, node)
-			lag := time.Duration(monotonicTime(t) - reading)
+			lag := lagAfter(t, c, node, readings[node])
 			require.GreaterOrEqual(t, lag, time.Duration(lostTime.get(t, c, node)), "lag of the clock of %s", node)
 		}
 	}
+}
+
+// ClockLag waits until a node reads its monotonic clock, and returns how far that reading is behind the
+// system's clock. The node must run [MachineBinary].
+func ClockLag(t testing.TB, c *localcluster.Cluster, node string) time.Duration {
+	t.Helper()
+	return lagAfter(t, c, node, lastReading.get(t, c, node))
+}
+
+// lagAfter returns the lag of a reading that is newer than the given one.
+func lagAfter(t testing.TB, c *localcluster.Cluster, node string, earlier int64) time.Duration {
+	t.Helper()
+	var reading int64
+	require.NoError(t, Poll(t.Context(), Timeout, func() error {
+		reading = lastReading.get(t, c, node)
+		if reading == earlier {
+			return fmt.Errorf("%s has not read its clock again", node)
+		}
+		return nil
+	}))
+	return time.Duration(monotonicTime(t) - reading)
 }
 
 // Partition cuts the connections between the given nodes and all other nodes until heal is called.
