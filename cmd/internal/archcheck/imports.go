@@ -182,6 +182,7 @@ var thirdParty = []struct{ dir, module, reason string }{
 	{e2eTests + "/recovery", "go.etcd.io/etcd/api", "checking the etcd key space after a disaster"},
 	{e2eTests + "/backup", "go.etcd.io/etcd/api", "writing to the etcd key space before a restore"},
 	{e2eTests + "/soak", "go.etcd.io/etcd/api", "the workload of the etcd port"},
+	{e2eTests + "/soak", "go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb", "the clients of the Lock service"},
 	{e2eTests + "/soak", "google.golang.org/grpc", "the client of the etcd port"},
 	{e2eTests + "/soak", "google.golang.org/protobuf", "the encoding of the JSON gateway's messages"},
 	{e2eTests + "/internal/harness", "go.etcd.io/etcd/api", "reading the etcd key space"},

@@ -11,7 +11,9 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/consistency"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
@@ -33,11 +35,16 @@ func (c cachingStore) MultiGetOption(ctx context.Context, keys []string, _ ...cl
 	return c.cache[id], err
 }
 
-// The controls share a cluster that has all features and no faults.
+// The controls share a cluster that has all features.
 func TestControlChecksOfTheClusterCanFail(t *testing.T) {
-	s := startSoak(t, harness.Binary(t))
+	s := startSoak(t, harness.MachineBinary(t))
 	s.enableFeatures(time.Hour)
 	earlier := s.waitArchived()
+
+	t.Log("a pause during which the clock keeps running")
+	paused := s.choose(follower)
+	require.ErrorIs(t, s.checkClockStops(paused, func() { s.freeze(paused) }), errClockRan)
+	s.WaitHealthy()
 	s.waitProgress()
 	s.load.finish(s.Operator)
 
@@ -61,6 +68,12 @@ func TestControlChecksOfTheClusterCanFail(t *testing.T) {
 	t.Log("a restore of an earlier instance")
 	require.ErrorIs(t, readState(s.Operator).compare(s.restore("--to-instance", fmt.Sprint(earlier))), errStatesDiffer)
 
+	user := &session{endpoints: s.load.endpoints.Load}
+	defer user.disconnect()
+	controlLeases(t, s, user)
+	controlLock(t, user)
+	controlLogins(t, s, user)
+
 	t.Log("connections that are never closed")
 	err := s.measureGrowth(0, func() {
 		for range 10 {
@@ -75,6 +88,62 @@ func TestControlChecksOfTheClusterCanFail(t *testing.T) {
 	for _, r := range resources {
 		require.Regexp(t, s.Names()[0]+` went from \S+ to \S+ `+r.name, err.Error())
 	}
+}
+
+func controlLeases(t *testing.T, s *soak, user *session) {
+	ctx := t.Context()
+	t.Log("a state that lacks a lease")
+	without := readState(s.Operator)
+	_, err := user.grant(ctx, time.Hour)
+	require.NoError(t, err)
+	require.ErrorIs(t, readState(s.Operator).compare(without), errStatesDiffer)
+
+	t.Log("a lease that does not expire")
+	l, err := user.grantWithKey(ctx, time.Hour)
+	require.NoError(t, err)
+	require.ErrorIs(t, l.waitExpired(ctx, renewInterval), errNeverEnded)
+
+	t.Log("a lease that ends early")
+	s.CallEtcd("a revocation", func(ctx context.Context, cl harness.EtcdClient) error {
+		_, err := cl.LeaseRevoke(ctx, &pb.LeaseRevokeRequest{ID: l.id})
+		return err
+	})
+	require.ErrorIs(t, l.renew(ctx), errEndedEarly)
+	require.ErrorIs(t, l.waitExpired(ctx, harness.Timeout), errEndedEarly)
+
+	t.Log("a key that remains after its lease")
+	s.MustRun("set", "--etcd", string(l.key), "value")
+	require.ErrorIs(t, l.waitExpired(ctx, harness.Timeout), errKeyRemains)
+}
+
+func controlLock(t *testing.T, user *session) {
+	t.Log("a lock that is taken from its holder")
+	var g guarded
+	key, token, err := g.acquire(t.Context(), user, time.Hour)
+	require.NoError(t, err)
+	require.NoError(t, user.unlock(t.Context(), key))
+	_, _, err = g.acquire(t.Context(), user, time.Hour)
+	require.ErrorIs(t, err, errTwoHolders)
+
+	t.Log("a repeated fencing token")
+	g.leave(token)
+	require.ErrorIs(t, g.enter(token, time.Now().Add(time.Hour)), errFencingToken)
+}
+
+func controlLogins(t *testing.T, s *soak, user *session) {
+	ctx := t.Context()
+	t.Log("a password that is not refused")
+	require.ErrorIs(t, user.checkRefused(ctx, loginPassword), errWrongPassword)
+
+	t.Log("a token with too few roles, and one with too many")
+	s.MustRun("role", "revoke", loginUser, "read", loginReadPrefix)
+	require.ErrorIs(t, user.checkLogin(ctx), errWrongRoles)
+	s.MustRun("role", "grant", loginUser, "write", loginReadPrefix)
+	require.ErrorIs(t, user.checkLogin(ctx), errWrongRoles)
+
+	t.Log("a lost password")
+	s.MustRun("user", "passwd", loginUser, "--remove")
+	require.ErrorIs(t, user.checkLogin(ctx), rpctypes.ErrGRPCAuthFailed)
 }
 
 func TestControlWatchersDetectDroppedAndRepeatedEvents(t *testing.T) {

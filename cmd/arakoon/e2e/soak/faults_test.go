@@ -6,12 +6,12 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
 	"slices"
-	"syscall"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -44,6 +44,8 @@ var faults = []fault{
 	{"kill all nodes", master, (*soak).killAll},
 	{"freeze the master", master, (*soak).freeze},
 	{"freeze a follower", follower, (*soak).freeze},
+	{"stop the master's clock", master, (*soak).stopClock},
+	{"stop a follower's clock", follower, (*soak).stopClock},
 	{"damage a log", anyNode, (*soak).damageLog},
 	{"damage a store", anyNode, (*soak).damageStore},
 	{"wipe a disk", anyNode, (*soak).wipe},
@@ -115,10 +117,36 @@ func (s *soak) killAll(node string) {
 // freeze suspends a node for longer than its lease. Some clients send it reads meanwhile, which it
 // must not serve from its old state when it resumes.
 func (s *soak) freeze(node string) {
-	s.Pause(node)
+	resume := harness.Pause(s.t, s.Cluster, node)
 	s.waitServingWithout(node)
 	s.runFor(2 * leasePeriod)
-	s.SignalNodes(syscall.SIGCONT, node)
+	resume()
+}
+
+// stopClock is like freeze, but the node's clock misses the pause, so a master's lease seems valid when
+// it resumes. A partition keeps the node from learning of a new master before it serves its clients.
+func (s *soak) stopClock(node string) {
+	require.NoError(s.t, s.checkClockStops(node, func() {
+		resume := harness.PauseWithClock(s.t, s.Cluster, node)
+		heal := harness.Partition(s.t, s.Cluster, node)
+		s.waitServingWithout(node)
+		s.runFor(2 * leasePeriod)
+		resume()
+		s.runFor(leasePeriod)
+		heal()
+	}))
+}
+
+var errClockRan = errors.New("the clock did not stop")
+
+// checkClockStops returns an error unless the node's clock loses more than a lease period during pause.
+func (s *soak) checkClockStops(node string, pause func()) error {
+	before := harness.ClockLag(s.t, s.Cluster, node)
+	pause()
+	if lost := harness.ClockLag(s.t, s.Cluster, node) - before; lost <= leasePeriod {
+		return fmt.Errorf("%w: %s lost %v", errClockRan, node, lost)
+	}
+	return nil
 }
 
 // damageLog damages a record in the newest log segment. An older segment might be compressed or

@@ -4,16 +4,21 @@
 //
 // One cluster with TLS and users goes through these phases under load:
 //
-//	release    The nodes run the previous release, and serve native clients.
+//	release    The nodes run the previous release, and serve native, gRPC and JSON clients. Further
+//	           gRPC clients use leases, a lock and password logins.
 //	upgrade    One node after the other is restarted with a build of the working tree.
-//	features   A rolling restart turns on continuous backup and a fast scrub. The etcd key space is
-//	           enabled, and gRPC and JSON clients join the load.
-//	faults     Nodes are killed, frozen, damaged, wiped and replaced, in an order that -seed selects.
+//	features   A rolling restart turns on continuous backup and a fast scrub. From then on, the nodes
+//	           run harness.MachineBinary, so that the test can stop their clocks.
+//	faults     Nodes are killed, frozen with and without their clocks, damaged, wiped and replaced,
+//	           in an order that -seed selects.
 //	steady     The last third has no faults. The goroutines, file descriptors and live heap of each
 //	           node must grow by less than 20 %.
 //
-// Throughout, histories must be linearizable and watches complete. After the writers have stopped, a
-// restore from the archive must equal the live state.
+// Throughout, histories must be linearizable and watches complete. Leases must last for their TTL, and
+// end together with their keys once they are abandoned. The holders of the lock must exclude each other
+// and have rising fencing tokens. A login token must have exactly the roles of its user, and a wrong
+// password must be refused. After the writers have stopped, a restore from the archive must equal the
+// live state. That includes a lease and a password that the previous release has stored.
 //
 // The files, in reading order:
 //
@@ -21,6 +26,10 @@
 //	faults_test.go     the faults, and the evidence that each one took effect
 //	workload_test.go   the clients, and the piecewise check of their histories
 //	watch_test.go      the watchers and their checks
+//	session_test.go    the clients that run the checks of the next three files
+//	lease_test.go      the leases
+//	lock_test.go       the lock
+//	login_test.go      the passwords and tokens
 //	protocol_test.go   the three protocols
 //	usage_test.go      the growth of the nodes
 //	control_test.go    the negative controls

@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
@@ -51,6 +52,7 @@ type soak struct {
 func TestClusterStaysCorrectThroughUpgradeFaultsAndSteadyLoad(t *testing.T) {
 	length := harness.Duration(30*time.Minute, 5*time.Minute)
 	current := harness.Binary(t)
+	harness.MachineBinary(t) // Build it before the load starts.
 	s := startSoak(t, harness.BinaryAt(t, harness.PreviousRelease))
 
 	s.phase("release", func() { s.runFor(length / 20) })
@@ -68,6 +70,7 @@ func TestClusterStaysCorrectThroughUpgradeFaultsAndSteadyLoad(t *testing.T) {
 	want := readState(s.Operator)
 	require.NoError(t, want.compare(s.restore()))
 	t.Logf("the restore of instance %d equals the live state of %d native keys and %d etcd keys", live, len(want.native), len(want.etcd))
+	s.requireNoViolation()
 	s.RequireIntactFiles()
 }
 
@@ -75,7 +78,7 @@ func setting(key string, value any) localcluster.Setting {
 	return localcluster.Setting{Key: key, Value: fmt.Sprint(value)}
 }
 
-// startSoak starts a cluster with TLS and users, and the native clients.
+// startSoak starts a cluster with TLS and users, and all clients.
 func startSoak(t *testing.T, binary string) *soak {
 	dir := harness.Dir(t)
 	cluster := harness.NewOperator(t, localcluster.Options{
@@ -105,11 +108,16 @@ func startSoak(t *testing.T, binary string) *soak {
 	s.MustRun("user", "add", workloadUser)
 	s.MustRun("role", "grant", workloadUser, "write", workloadPrefix)
 	s.MustRun("tls", "issue", workloadUser)
+	s.AddPasswordUser(loginUser, loginPassword, "write", loginWritePrefix)
+	s.MustRun("role", "grant", loginUser, "read", loginReadPrefix)
+	s.MustRun("feature", "enable", "revisions")
 	s.writeColdKeys()
 	requireAccessControl(t, s.Operator)
 
 	s.load = newWorkload(t, s.Cluster, seed)
 	s.load.startNative()
+	s.load.startEtcd(s.Operator)
+	s.load.startSessions()
 	s.start = time.Now()
 	return s
 }
@@ -156,7 +164,7 @@ func (s *soak) runFor(d time.Duration) {
 	}
 }
 
-// waitProgress waits until the clients of each protocol and all watchers have made progress.
+// waitProgress waits until each protocol, watcher and task has made progress.
 func (s *soak) waitProgress() {
 	s.t.Helper()
 	before := s.load.progress()
@@ -181,6 +189,11 @@ func (s *soak) restartAll(pause time.Duration) {
 
 func (s *soak) upgrade(binary string, pause time.Duration) {
 	require.Equal(s.t, core.OldestVersion, s.BriefStatus(s.Master()).Version, "protocol version before the upgrade")
+	user := &session{endpoints: s.load.endpoints.Load}
+	defer user.disconnect()
+	oldToken, err := user.login(s.t.Context(), loginPassword)
+	require.NoError(s.t, err)
+	s.load.mayLoseToken.Store(true)
 	s.Binary = binary
 	s.restartAll(pause)
 	for _, node := range s.Names() {
@@ -188,16 +201,18 @@ func (s *soak) upgrade(binary string, pause time.Duration) {
 			return p.Version == core.Version
 		})
 	}
+	require.ErrorIs(s.t, user.checkRoles(s.t.Context(), oldToken), rpctypes.ErrGRPCInvalidAuthToken,
+		"a token of the previous release would never expire")
+	s.waitProgress()
+	s.load.mayLoseToken.Store(false)
 }
 
 func (s *soak) enableFeatures(backupInterval time.Duration) {
 	require.NoError(s.t, s.Set(setting("backup_destination", harness.Dir(s.t))))
 	require.NoError(s.t, s.Set(setting("backup_interval", backupInterval)))
 	require.NoError(s.t, s.Set(setting("scrub_period", scrubPeriod)))
+	s.Binary = harness.MachineBinary(s.t)
 	s.restartAll(0)
-	s.MustRun("feature", "enable", "revisions")
-	s.load.startEtcd(s.Operator)
-	s.waitProgress()
 	s.waitBackup("a verified backup", func(b *clusterinfo.BackupStatus) bool { return !b.LastVerified.VerifiedAt.IsZero() })
 	for _, node := range s.Names() {
 		s.WaitForStatus(node, "to complete a scrub", func(p admin.StatusPage) bool { return p.Scrub.Passes > 0 })
@@ -250,14 +265,14 @@ func (s *soak) fillChangeFeeds() {
 
 // state is the content of a cluster. The values of the etcd keys include their revisions and versions.
 type state struct {
-	native, etcd map[string]string
-	roles        string
+	native, etcd, leases map[string]string
+	roles                string
 }
 
 var errStatesDiffer = errors.New("the restored state differs from the live state")
 
 func readState(c *harness.Operator) state {
-	s := state{native: c.ReadPlain(""), etcd: map[string]string{}, roles: c.MustRun("role", "ls")}
+	s := state{native: c.ReadPlain(""), etcd: map[string]string{}, leases: readLeases(c), roles: c.MustRun("role", "ls")}
 	c.CallEtcd("a read of the etcd keys", func(ctx context.Context, cl harness.EtcdClient) error {
 		response, err := cl.Range(ctx, &pb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}})
 		for _, kv := range response.GetKvs() {
@@ -275,6 +290,9 @@ func (s state) compare(restored state) error {
 	if d := harness.Differences(s.etcd, restored.etcd); d != "" {
 		return fmt.Errorf("%w in the etcd key space: %s", errStatesDiffer, d)
 	}
+	if d := harness.Differences(s.leases, restored.leases); d != "" {
+		return fmt.Errorf("%w in the leases: %s", errStatesDiffer, d)
+	}
 	if s.roles != restored.roles {
 		return fmt.Errorf("%w: the roles are %q instead of %q", errStatesDiffer, restored.roles, s.roles)
 	}
@@ -283,7 +301,7 @@ func (s state) compare(restored state) error {
 
 var optionsOfTheOriginal = regexp.MustCompile(`(?m)^(cluster_incarnation|backup_destination) = .*\n`)
 
-// restore restores an independent copy from the archive, and returns its state.
+// restore restores an independent copy from the archive, checks its passwords, and returns its state.
 func (s *soak) restore(flags ...string) state {
 	s.t.Helper()
 	other := s.OtherMachines(s.t, s.Names()...)
@@ -294,5 +312,10 @@ func (s *soak) restore(flags ...string) state {
 	defer other.StopNodes(other.Names()...)
 	other.WaitHealthy()
 	requireAccessControl(s.t, other)
-	return readState(other)
+	restored := readState(other) // checkLogin writes a key, so it must follow.
+	user := &session{endpoints: func() *endpoints { return endpointsOf(s.t, other.Cluster) }}
+	defer user.disconnect()
+	require.NoError(s.t, user.checkLogin(s.t.Context()), "login after the restore")
+	require.NoError(s.t, guessPassword(s.t.Context(), user), "wrong password after the restore")
+	return restored
 }

@@ -58,10 +58,15 @@ type workload struct {
 	spaces    []*keySpace
 	protocols []*protocol
 	watchers  []*watcher
+	tasks     []*task
 	// phaseStart is the progress at the end of the previous phase.
 	phaseStart progress
 
-	writing, watching group
+	// mayLoseToken is true during the upgrade, until a login token has been rejected.
+	mayLoseToken atomic.Bool
+
+	// renewing runs until the test ends, so that the restore has a lease to keep.
+	writing, watching, renewing group
 	// failure is the first error that ended a goroutine of the workload.
 	failure atomic.Pointer[error]
 }
@@ -105,7 +110,7 @@ type protocol struct {
 func newWorkload(t *testing.T, c *localcluster.Cluster, seed uint64) *workload {
 	w := &workload{t: t, dir: c.Dir(), seed: seed}
 	w.useNodes(c)
-	for _, g := range []*group{&w.writing, &w.watching} {
+	for _, g := range []*group{&w.writing, &w.watching, &w.renewing} {
 		g.ctx, g.cancel = context.WithCancel(t.Context())
 		t.Cleanup(g.stop)
 	}
@@ -113,12 +118,14 @@ func newWorkload(t *testing.T, c *localcluster.Cluster, seed uint64) *workload {
 }
 
 // useNodes makes new connections use the nodes of the cluster's current configuration file.
-func (w *workload) useNodes(c *localcluster.Cluster) {
+func (w *workload) useNodes(c *localcluster.Cluster) { w.endpoints.Store(endpointsOf(w.t, c)) }
+
+func endpointsOf(t *testing.T, c *localcluster.Cluster) *endpoints {
 	cfg := *c.Config()
 	cfg.TLS.Cert = userFile(c, ".crt")
 	cfg.TLS.Key = userFile(c, ".key")
 	dialer, err := cfg.ClientDialer()
-	require.NoError(w.t, err)
+	require.NoError(t, err)
 	e := &endpoints{native: c.ClientConfig(), dialer: dialer}
 	e.native.TLS = dialer.TLS
 	e.native.Connections = 1
@@ -126,7 +133,7 @@ func (w *workload) useNodes(c *localcluster.Cluster) {
 		node := cfg.Node(name)
 		e.etcd = append(e.etcd, net.JoinHostPort(node.IPs[0], strconv.Itoa(node.EtcdPort)))
 	}
-	w.endpoints.Store(e)
+	return e
 }
 
 // spawn runs f in a goroutine of g. An error of f is a violation, unless g's context caused it.
@@ -291,34 +298,42 @@ func (w *workload) violation() error {
 }
 
 // progress holds the totals that must keep growing, by their descriptions.
-type progress map[string]int64
+type progress map[string]total
+
+type total struct {
+	count    int64
+	required int64 // the increase that counts as progress
+}
 
 func (w *workload) progress() progress {
 	totals := progress{}
 	for _, p := range w.protocols {
-		totals[p.name+" updates"] = p.updates.Load()
-		totals[p.name+" reads"] = p.reads.Load()
+		totals[p.name+" updates"] = total{p.updates.Load(), minProgress}
+		totals[p.name+" reads"] = total{p.reads.Load(), minProgress}
 	}
 	for _, watcher := range w.watchers {
-		totals["events of "+watcher.name] = watcher.events.Load()
+		totals["events of "+watcher.name] = total{watcher.events.Load(), minProgress}
+	}
+	for _, t := range w.tasks {
+		totals[t.name] = total{t.completed.Load(), 1}
 	}
 	return totals
 }
 
 func (p progress) advancedSince(before progress) error {
 	for _, name := range slices.Sorted(maps.Keys(p)) {
-		if added := p[name] - before[name]; added < minProgress {
+		if added := p[name].count - before[name].count; added < p[name].required {
 			return fmt.Errorf("there were only %d more %s", added, name)
 		}
 	}
 	return nil
 }
 
-// endPhase requires progress since its previous call, and logs the results of each protocol.
+// endPhase requires progress since its previous call, and logs the results of each protocol and task.
 func (w *workload) endPhase(name string) {
 	now := w.progress()
 	require.NoError(w.t, now.advancedSince(w.phaseStart), "phase %s", name)
-	added := func(total string) int64 { return now[total] - w.phaseStart[total] }
+	added := func(name string) int64 { return now[name].count - w.phaseStart[name].count }
 	for _, p := range w.protocols {
 		var events int64
 		for _, watcher := range w.watchers {
@@ -332,10 +347,14 @@ func (w *workload) endPhase(name string) {
 		}
 		w.t.Logf("phase %s, %s: %d updates, %d reads, %d watch events, %s", name, p.name, added(p.name+" updates"), added(p.name+" reads"), events, failures)
 	}
+	for _, t := range w.tasks {
+		w.t.Logf("phase %s: %d %s, %d lapsed", name, added(t.name), t.name, t.lapsed.Swap(0))
+	}
 	w.phaseStart = now
 }
 
-// finish stops the workload and completes its checks. The keys of the last rounds remain.
+// finish stops the workload and completes its checks. The keys of the last rounds and the lifelong
+// lease remain.
 func (w *workload) finish(c *harness.Operator) {
 	w.writing.stop()
 	require.NoError(w.t, w.violation())
@@ -346,6 +365,12 @@ func (w *workload) finish(c *harness.Operator) {
 		w.t.Logf("%s key space: %d operations in %d histories are linearizable",
 			space.name, space.operations.Load(), space.histories.Load())
 	}
+	c.WaitFor("all abandoned leases to expire", func(context.Context) error {
+		if leases := readLeases(c); len(leases) != 1 {
+			return fmt.Errorf("the leases are %v instead of only the lifelong one", leases)
+		}
+		return nil
+	})
 	ctx, cancel := context.WithTimeout(w.t.Context(), harness.Timeout)
 	defer cancel()
 	_, err := c.WaitEqual(ctx)
