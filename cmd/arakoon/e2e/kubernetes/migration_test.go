@@ -87,7 +87,7 @@ func (m *migration) moveToArakoon() {
 }
 
 func (m *migration) moveToEtcd() {
-	m.guide.shell("arakoon user remove kube-apiserver")
+	m.guide.shell(`arakoon user role --revoke kube-apiserver admin ""`)
 	m.saveSnapshot(m.arakoon.EtcdURLs()[0], "arakoon.db")
 	m.arakoon.StopNodes(m.arakoon.Names()...)
 	options := m.etcdOptions
