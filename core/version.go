@@ -100,8 +100,7 @@ func (n *Node) checkVersion(accepted []Entry) error {
 	return nil
 }
 
-// Batch encodes updates as a Value in the format of the cluster's protocol version. The batch has the
-// given stamp, unless that is zero.
+// Batch encodes updates as a Value. The batch has the given stamp, unless that is zero.
 func (n *Node) Batch(stamp WallTime, updates [][]byte) Value {
 	if stamp == 0 {
 		return EncodeBatch(updates)

@@ -17,14 +17,12 @@ func TestManualMentionsOnlyExistingFlags(t *testing.T) {
 	text, err := os.ReadFile("../../docs/internals/simulator.md")
 	require.NoError(t, err)
 	root := newRoot(io.Discard, io.Discard, &cpuProfile{}, new(bool))
-	// This flag belongs to "arakoon cluster recover", which the section on disasters describes.
-	const serverFlag = "skip"
 	commandLine := regexp.MustCompile("(?:^|\\$ |\\| |`)(?:bin/)?arakoon-sim ([a-z]+)([^`#]*)")
 	flag := regexp.MustCompile(`--([a-z][a-z-]*)`)
 	for line := range strings.Lines(string(text)) {
 		for _, m := range flag.FindAllStringSubmatch(line, -1) {
 			exists := slices.ContainsFunc(root.Commands(), func(cmd *cobra.Command) bool { return cmd.Flag(m[1]) != nil })
-			require.True(t, exists || m[1] == serverFlag, "no command has the flag %s: %s", m[0], line)
+			require.True(t, exists, "no command has the flag %s: %s", m[0], line)
 		}
 		for _, example := range commandLine.FindAllStringSubmatch(line, -1) {
 			cmd, _, err := root.Find([]string{example[1]})

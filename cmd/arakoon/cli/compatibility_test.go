@@ -107,7 +107,7 @@ work too. The [etcd guide](../guides/etcd.md#differences-from-etcd) lists the di
 | Program | Connection | What is checked | Test |
 |---|---|---|---|
 | [Kubernetes 1.34.3](../guides/kubernetes.md): API server, controller-manager and scheduler | gRPC, mutual TLS | No object, watch event or leadership is lost when the master is killed. The control plane moves from etcd to Arakoon and back. | TestKubernetesSurvivesMasterKills, TestMigrationFromEtcdAndBackKeepsObjects |
-| kubeadm 1.34.3 | HTTP, mutual TLS | The preflight check for an external etcd passes. | TestKubernetesSurvivesMasterKills |
+| kubeadm 1.34.3 | HTTP, mutual TLS | The preflight check for an external etcd passes, and kubeadm's static pod runs Arakoon. | TestKubernetesSurvivesMasterKills, TestKubeadmsStaticPodServesAnAPIServer |
 | [Patroni 4.1.5](../guides/patroni.md) with PostgreSQL 15 | JSON, TLS, password | Bootstrap, replication and failover work. Killing the master does not demote the primary. Patroni moves from etcd to Arakoon and back. | TestPatroniFailsOverOnlyWhenPrimaryDies, TestPatroniMovesFromEtcdToArakoonAndBack |
 | etcd3gw 2.8.0 (Python, OpenStack) | JSON, plaintext | Its 23 own tests pass, as they do against etcd. | TestEtcd3gwSuitePasses |
 | jetcd 0.8.6 (Java) | gRPC, plaintext or TLS with a password | Locks and elections work, and exclude a Go client. | TestJetcdAndGoClientExcludeEachOther |
@@ -119,9 +119,9 @@ The following programs were run once by hand, and no test repeats those runs:
 
 | Program | Arakoon | What was checked |
 |---|---|---|
-| tooz 9.2.0 (OpenStack) | During the development of 0.2.0 | Of its coordination and partitioner tests, 80 pass, 18 are skipped and none fails. |
-| etcd3 1.1.2 (npm) | During the development of 0.2.0 | Keys, watches, leases, locks and transactions with a password give the same results and errors as with etcd. |
-| etcd's grpc-proxy 3.7.3 | During the development of 0.2.0 | Keys, watches, leases, locks and elections work through the proxy with a password. |
+| tooz 9.2.0 (OpenStack) | Before 0.2.0 | Of its coordination and partitioner tests, 80 pass, 18 are skipped and none fails. |
+| etcd3 1.1.2 (npm) | Before 0.2.0 | Keys, watches, leases, locks and transactions with a password give the same results and errors as with etcd. |
+| etcd's grpc-proxy 3.7.3 | Before 0.2.0 | Keys, watches, leases, locks and elections work through the proxy with a password. |
 | Vault 2.0.1, Traefik 3.7.1, CoreDNS 1.8.4, SeaweedFS 4.18 | Release 0.1.0 only | They work without a password, also after kills of the master. |
 
 ## The OCaml Arakoon

@@ -9,8 +9,8 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 )
 
-// backUp simulates "arakoon node backup" on the node. The backup may stay open for up to a lease period before
-// it is read, while the node goes on writing checkpoints.
+// backUp simulates "arakoon backup create --store-file" on the node. The backup may stay open for up to a lease
+// period before it is read, while the node goes on writing checkpoints.
 func (n *Node) backUp(id choice.Identity) {
 	w := n.W
 	var source *replica.Replica

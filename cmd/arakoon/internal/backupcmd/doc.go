@@ -1,5 +1,5 @@
-// Package backupcmd implements the commands that take and examine backups: "arakoon backup" and
-// "arakoon node backup". Package recovercmd restores a backup that [OpenSource] has opened.
+// Package backupcmd implements "arakoon backup", whose commands take and examine backups.
+// Package recovercmd restores a backup that [OpenSource] has opened.
 //
 // # Reading order
 //
