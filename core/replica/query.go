@@ -33,7 +33,7 @@ type query struct {
 // core.LeaderTasks). The node does not have to be the master, and the query survives a change of
 // master. The query must be at most core.MaxQueryBytes long, and may be evaluated more than once.
 //
-// The master evaluates the query while it holds the lease, in a state that includes every
+// The master evaluates the query once it has been confirmed as master, in a state that includes every
 // acknowledged update on which the result depends. Response.Result is the resulting []byte. The errors are
 // ErrNoMaster, ErrNoView, ErrRemoved, ErrBusy and ErrReadOnly.
 func (r *Replica) QueryLeader(encoded []byte, tag any) {
