@@ -97,7 +97,12 @@ func leasedUntil(n *cluster.Node) int64 {
 			high = mid
 		}
 	}
-	return n.Clk.When(high)
+	clock := n.Clk
+	if n.ClockStopped {
+		// A stopped clock never reaches the expiry, so count from the end of the pause.
+		clock.SetRate(max(n.W.Now, n.PausedUntil), 0)
+	}
+	return clock.When(high)
 }
 
 // nodeState returns the current state of node n.

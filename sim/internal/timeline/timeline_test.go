@@ -28,6 +28,25 @@ func TestTimelineChangesNothing(t *testing.T) {
 	}
 }
 
+func TestTimelineRecordsALeaseWhileItsClockIsStopped(t *testing.T) {
+	const seed = 42 // suspends the master together with its clock
+	w := sim.New(seed, config.Swarm(seed), choice.NewRandom(seed))
+	tl := Watch(w)
+	require.Equal(t, sim.Run(seed).Hash, w.Run().Hash)
+
+	stoppedWithLease := false
+	for _, track := range tl.Tracks {
+		for _, state := range track.States {
+			for _, lease := range track.Leases {
+				if state.PPM == -choice.Million && lease.Begin <= state.At && state.At < lease.End {
+					stoppedWithLease = true
+				}
+			}
+		}
+	}
+	require.True(t, stoppedWithLease, "no clock stopped during a lease, so this test needs another seed")
+}
+
 // The events of a timeline agree with the counters of the run.
 func TestTimelineAgreesWithTheRun(t *testing.T) {
 	fates, ends := map[string]int{}, map[string]int{}
