@@ -29,7 +29,9 @@ func (n *Node) SetDisk(d *simdisk.Mem, holds *oracle.Ledger) {
 	w := n.W
 	w.Counts[config.FaultFilled] += uint64(n.Disk.Counters().Full)
 	old := *n.Ledger
-	n.Truth.Proposals.Retire(&old)
+	for _, t := range w.Truths { // a node that fits several branches may have promised in each of them
+		t.Proposals.Retire(&old)
+	}
 	n.Truth.Steps.Wiped(n.Seat)
 	*n.Ledger = *holds
 	n.Disk = d
