@@ -28,9 +28,8 @@ type diskChangeState struct {
 func (n *Node) SetDisk(d *simdisk.Mem, holds *oracle.Ledger) {
 	w := n.W
 	w.Counts[config.FaultFilled] += uint64(n.Disk.Counters().Full)
-	old := *n.Ledger
 	for _, t := range w.Truths { // a node that fits several branches may have promised in each of them
-		t.Proposals.Retire(&old)
+		t.Proposals.Retire(n.Ledger)
 	}
 	n.Truth.Steps.Wiped(n.Seat)
 	*n.Ledger = *holds

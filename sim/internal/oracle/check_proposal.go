@@ -29,7 +29,15 @@ func NewProposals(ledgers []*Ledger, g *ChosenLog) *Proposals {
 }
 
 // Retire adds the ledger of a lost disk, whose promises and votes can still justify a proposal.
-func (p *Proposals) Retire(l *Ledger) { p.ledgers = append(p.ledgers, l) }
+// It keeps a copy, which counts only where the disk is a voter in this check's branch.
+func (p *Proposals) Retire(l *Ledger) {
+	if l.log == nil { // the disk never belonged to a cluster
+		return
+	}
+	retired := *l
+	retired.log = p.log
+	p.ledgers = append(p.ledgers, &retired)
+}
 
 // Sent checks the values in an outgoing Accept. A retransmitted value only has to match the
 // original proposal.
