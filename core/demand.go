@@ -27,9 +27,13 @@ type Demand struct {
 }
 
 // After returns the Demand of the same update after it has waited for a further period.
+//
+// Time after the deadline does not count, so that Waited and Remaining still add up to the client's timeout.
+// Otherwise an update that had waited for a long election would mark its client as overloading for too long.
 func (d Demand) After(period time.Duration) Demand {
 	if d.Remaining > 0 {
-		d.Remaining = max(d.Remaining-period, 1)
+		period = min(period, d.Remaining-1)
+		d.Remaining -= period
 		d.Waited += period
 	}
 	return d
