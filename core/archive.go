@@ -91,11 +91,15 @@ func (n *Node) AddressLogKeepers(msg Message) (envelopes []Envelope) {
 
 // logKeeperAt returns the disk with which a peer currently runs, or zero if it is not known.
 func (n *Node) logKeeperAt(seat Seat) Incarnation {
-	a := &n.learner.peers[seat].applicant
-	if !a.disk.IsZero() && n.now <= a.seenAt.Add(n.cfg.diskTimeout()) && n.differsFromVoter(seat, a) {
+	p := &n.learner.peers[seat]
+	a := &p.applicant
+	v := n.voter(seat)
+	// A voter that has its own disk again must receive holds at once, although its other disk reported recently.
+	returned := v != nil && !v.Incarnation.IsZero() && p.incarnation == v.Incarnation
+	if !returned && !a.disk.IsZero() && n.now <= a.seenAt.Add(n.cfg.diskTimeout()) && n.differsFromVoter(seat, a) {
 		return a.disk
 	}
-	if v := n.voter(seat); v != nil {
+	if v != nil {
 		return v.Incarnation
 	}
 	return Incarnation{}

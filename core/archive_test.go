@@ -29,3 +29,23 @@ func TestArchiveID_NeedsAWellFormedEntry(t *testing.T) {
 		require.Empty(t, SettingAfter(nil, 3, malformed))
 	}
 }
+
+func TestAddressLogKeepers_FollowsAVoterBackToItsOwnDisk(t *testing.T) {
+	c := bootstrapped(t, "a b c")
+	master := c.elect()
+	follower := c.followers()[0]
+	addressed := func() (disks []Incarnation) {
+		for _, env := range master.node.AddressLogKeepers(&LogHold{}) {
+			disks = append(disks, env.ToInc)
+		}
+		return disks
+	}
+	restore := c.image(follower)
+	c.newDisk(follower)
+	c.run(testLease / 4)
+	require.Contains(t, addressed(), follower.cfg.Incarnation, "the empty disk")
+
+	restore()
+	c.run(testLease / 4)
+	require.Contains(t, addressed(), follower.cfg.Incarnation, "the original disk")
+}
