@@ -82,7 +82,8 @@ func workerCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			signal.Ignore(os.Interrupt) // the parent stops its workers on interrupt
+			// A signal to the process group must not look like a crash of the run. The parent stops its workers.
+			signal.Ignore(os.Interrupt, syscall.SIGTERM)
 			useOneCore()
 			// With workerGC alone, garbage would exceed the limit after a run that keeps 500 MiB alive.
 			debug.SetMemoryLimit(memoryLimit / 2)
