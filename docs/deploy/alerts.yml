@@ -141,6 +141,8 @@ groups:
           max without (name) (arakoon_alarms{name=~"damaged|log|diverged"}) == 1
             or (arakoon_store_failed_reads_total > 0 unless arakoon_scrub_bytes_total)
             or increase(arakoon_diverged_total[15m]) > 0
+            or (arakoon_diverged_total > 0
+              unless arakoon_up_since_timestamp_seconds == arakoon_up_since_timestamp_seconds offset 15m)
         for: 1m
         labels: {severity: critical}
         annotations:

@@ -27,6 +27,11 @@ func LogChanges(log *slog.Logger, was, is *replica.Status) {
 	logIncidents(log, was, is)
 	logRepair(log, is.Name, "log", &was.Repair.Log, &is.Repair.Log)
 	logRepair(log, is.Name, "store", &was.Repair.Store, &is.Repair.Store)
+	// The verdict may last for less than the time between two statuses, so only the count is reliable.
+	if is.Diverged > was.Diverged {
+		log.Error("this node's state differs from that of the majority, and is being rebuilt", "node", is.Name,
+			"next", "check the machine's memory and disk, and keep the store file that was moved aside")
+	}
 	if is.Repair.Stuck && !was.Repair.Stuck {
 		log.Error("the damage cannot be repaired automatically", "node", is.Name, "reason", advice.Repair(is))
 	}

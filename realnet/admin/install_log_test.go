@@ -37,3 +37,12 @@ func TestLogInstall_LogsEachTransferThatReceivesData(t *testing.T) {
 		was = step.status
 	}
 }
+
+func TestLogChanges_ReportsADivergenceThatHasAlreadyEnded(t *testing.T) {
+	var out strings.Builder
+	log := slog.New(slog.NewTextHandler(&out, nil))
+	rebuilt := &replica.Status{Diverged: 1}
+	LogChanges(log, &replica.Status{}, rebuilt)
+	LogChanges(log, rebuilt, rebuilt)
+	require.Equal(t, 1, strings.Count(out.String(), "differs from that of the majority"))
+}
