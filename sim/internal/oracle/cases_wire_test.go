@@ -202,6 +202,14 @@ var proposalCases = []Case{
 		ledgers[1].Incarnation = core.Incarnation{Pick[byte](flawed, 50, 2)}
 		return NewProposals(ledgers, g).Sent(Accept(0, Ballot(1, 1), 1, "a"))
 	}},
+	{Flaw: "a promise of a lost disk that is a voter only in another branch", Run: func(flawed bool) *Violation {
+		lost := promisedTo(ThreeVoters(), Ballot(1, 1))[1]
+		g := ThreeVoters()
+		p := NewProposals(promisedTo(g, Ballot(1, 1))[:1], g)
+		g.Configuration(1).Voters[1].Incarnation = core.Incarnation{Pick[byte](flawed, 50, 2)}
+		p.Retire(lost)
+		return p.Sent(Accept(0, Ballot(1, 1), 1, "a"))
+	}},
 }
 
 var commitCases = []Case{
