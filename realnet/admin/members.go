@@ -136,7 +136,7 @@ func withoutVote(st *replica.Status, m *clusterinfo.Member, connected func(name 
 	i := slices.IndexFunc(st.Votes, func(v replica.VoterStatus) bool { return v.Name == m.Name })
 	switch {
 	case !m.Voter && st.Ancestry.AwaitsReturn(st.Members, m.Name):
-		return "former voter, promoted once it has caught up"
+		return "former voter, promoted once it has rejoined and caught up"
 	case !m.Voter:
 		return "learner"
 	case m.Name == st.Name && st.Starting:

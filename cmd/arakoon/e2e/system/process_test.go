@@ -159,10 +159,12 @@ func TestClonedNodeIsReportedWithoutFloodingLogs(t *testing.T) {
 	require.Contains(t, logs, warning)
 }
 
+// nobody is the ID of a user without privileges.
+const nobody = 65534
+
 // If a node was once started as root and now runs as its own user, the error names the owner of
 // the files.
 func TestNodeNamesOwnerOfInaccessibleFiles(t *testing.T) {
-	const nobody = 65534
 	harness.RequireRoot(t, "run a node as another user")
 	harness.RequireTools(t, "setpriv")
 	c := startCluster(t, 1)
@@ -184,6 +186,19 @@ func TestNodeNamesOwnerOfInaccessibleFiles(t *testing.T) {
 	out = strings.ReplaceAll(out, dir, "") // The path could contain either string by chance.
 	require.Contains(t, out, "root")
 	require.NotContains(t, out, "1024")
+}
+
+// Root may rehearse the recovery of another user's node, but learns that it cannot carry it out.
+func TestDryRunOfRecoveryWarnsRoot(t *testing.T) {
+	harness.RequireRoot(t, "give a node's directory to another user")
+	c := startCluster(t, 1)
+	node := c.Names()[0]
+	require.NoError(t, c.Kill(node))
+	require.NoError(t, os.Chown(c.home(node), nobody, -1))
+
+	out, status := c.run("cluster", "recover", node)
+	require.Zero(t, status, out)
+	require.Regexp(t, "--yes will be refused.*as the owner of the data", out)
 }
 
 // Nodes adapt to the memory limit of their container, so that none is killed under heavy writes.

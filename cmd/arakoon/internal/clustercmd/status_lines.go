@@ -52,7 +52,9 @@ func findingLines(findings []diagnosis.Finding) (lines []string) {
 func nodeLines(c *diagnosis.Cluster, all []nodeStatus) (lines []string) {
 	var withoutData []string
 	for i, r := range c.Nodes {
-		if note := cmp.Or(r.Failure, r.Note); note != "" && (!r.Votes || r.Leaving || r.Response == nil) {
+		// The note comes from another node, which does not know that this one is fenced. A finding reports that.
+		fenced := r.Response != nil && r.Response.Fenced
+		if note := cmp.Or(r.Failure, r.Note); note != "" && !fenced && (!r.Votes || r.Leaving || r.Response == nil) {
 			lines = append(lines, r.Name+": "+note)
 		}
 		lines = append(lines, incidentLines(&all[i].page)...)

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/realnet/admin"
+	"github.com/openvstorage/arakoon-go/realnet/admin/diagnosis"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
@@ -33,6 +34,18 @@ func TestStatusDescribesTheArchive(t *testing.T) {
 		"last verification: 2026-03-01T14:00:31.5Z, of the full backup at instance 30 (100 B)",
 	}, lines(node("b", unmounted), master))
 	require.Contains(t, lines(node("b", unmounted))[0], "no master reports on the archive")
+}
+
+func TestStatusPromisesNoPromotionToAFencedNode(t *testing.T) {
+	lines := func(fenced bool) []string {
+		c := &diagnosis.Cluster{Local: &clusterinfo.Membership{}, Nodes: []diagnosis.Report{{
+			Member:   clusterinfo.Member{Name: "a", Note: "promoted soon"},
+			Response: &clusterinfo.Membership{Fenced: fenced, Health: &clusterinfo.Health{}},
+		}}}
+		return nodeLines(c, make([]nodeStatus, 1))
+	}
+	require.Equal(t, []string{"a: promoted soon"}, lines(false))
+	require.Empty(t, lines(true))
 }
 
 func TestReadiness_IsNeverAssumedWithoutTheAdminPort(t *testing.T) {

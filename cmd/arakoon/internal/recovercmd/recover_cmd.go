@@ -97,6 +97,9 @@ func recoverCluster(ctx context.Context, a *term.App, args []string, f *recoverF
 	if err != nil {
 		return err
 	}
+	if err := serve.CheckRoot(n); err != nil { // only a dry run gets here
+		a.PrintWarnings([]string{"--yes will be refused, because " + err.Error()})
+	}
 	report := &recoverReport{app: a, cfg: cfg, node: n, flags: f}
 	if report.result, err = recovery.Pending(own.Files); err != nil {
 		return err

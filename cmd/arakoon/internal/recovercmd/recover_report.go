@@ -75,8 +75,11 @@ func (r *recoverReport) printResult(w io.Writer) {
 		return
 	}
 	fmt.Fprintf(w, "Next: start %s.", r.node.Name)
-	if len(g.Returning) > 0 {
-		fmt.Fprintf(w, " Nodes that start with empty directories join and vote by themselves: %s.", strings.Join(g.Returning, ", "))
+	// A former voter that the configuration file omits, as is usual for a clone, is not expected to start.
+	returning := slices.DeleteFunc(r.cfg.Names(), func(name string) bool { return !slices.Contains(g.Returning, name) })
+	if len(returning) > 0 {
+		fmt.Fprintf(w, " Nodes that start with empty directories join and vote by themselves: %s.",
+			strings.Join(returning, ", "))
 	}
 	fmt.Fprintln(w)
 }
