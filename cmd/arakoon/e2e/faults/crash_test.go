@@ -23,6 +23,7 @@ func TestClusterStaysConsistentThroughCrashes(t *testing.T) {
 		{"plaintext", localcluster.Options{}},
 		{"tiny", localcluster.Options{Tiny: true}},
 		{"tls", localcluster.Options{TLS: true}},
+		{"lease-reads", localcluster.Options{Settings: leaseReads}},
 	}
 	faults := []struct {
 		name   string
@@ -53,9 +54,13 @@ func TestClusterStaysConsistentThroughCrashes(t *testing.T) {
 	}
 }
 
+// leaseReads makes the master rely on its lease for reads. By default, a quorum confirms them, so that a
+// master that ignores the expiry of its lease still serves no stale read.
+var leaseReads = []localcluster.Setting{{Key: "lease_reads", Value: "true"}}
+
 func TestControlReadsWithoutLeaseAreStale(t *testing.T) {
 	binary, env := harness.Mutant(t, harness.Program{}, "read-without-lease")
-	s := startCrashScenario(t, localcluster.Options{Binary: binary, Env: env})
+	s := startCrashScenario(t, localcluster.Options{Binary: binary, Env: env, Settings: leaseReads})
 	// The bug shows only if the resumed master serves a read before it notices its successor.
 	// That is a race, so it may take several rounds.
 	for range 20 {

@@ -94,7 +94,7 @@ func TestControlStoppedClockCausesStaleLeaseReads(t *testing.T) {
 	for _, layout := range pauseLayouts {
 		t.Run(layout.name, func(t *testing.T) {
 			parallelIfShort(t)
-			p := startPauses(t, layout, localcluster.Setting{Key: "lease_reads", Value: "true"})
+			p := startPauses(t, layout, leaseReads...)
 			for p.count < harness.Size(20, 1) {
 				p.pause(t)
 			}
