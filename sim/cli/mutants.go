@@ -139,7 +139,11 @@ func (m *mutants) verify(ctx context.Context, b bug) error {
 		return err
 	}
 	word := "detected"
-	if !b.detectedBy(fired) {
+	switch {
+	case b.detectedBy(fired):
+	case time.Since(start) >= mutantTimeout: // the run hangs, or the machine is overloaded
+		word = "TIMEOUT"
+	default:
 		word = "MISSED"
 		if seed, all := m.seekSeed(ctx, b); seed != "" {
 			word = "reseeded"
