@@ -114,6 +114,21 @@ var exceptionCases = []oracle.ExceptionCase{
 			s.WallClocks.CommonBelievedAt = s.Now + oracle.Pick[int64](within, 0, 1)
 			return stampAt(m, time.Hour)
 		}),
+	onStage(exception.WrongClocks, "the only clock without a probation is far ahead", "has the stamp", 3,
+		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
+			ahead := oracle.Pick(within, time.Minute, time.Minute+time.Second)
+			m.JumpClock(ahead)
+			s.WallClocks.CommonError = time.Hour
+			s.WallClocks.CommonBelievedAt = s.Now + 1
+			return stampAt(m, ahead)
+		}),
+	onStage(exception.WrongClocks, "right clocks outvote one that is slightly ahead", "has the stamp", 3,
+		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
+			m.JumpClock(time.Minute)
+			s.WallClocks.CommonError = oracle.Pick(within, time.Hour, 0)
+			s.WallClocks.CommonBelievedAt = s.Now + 1
+			return stampAt(m, time.Minute)
+		}),
 	onStage(exception.WrongClocks, "the stamp is later than any clock", "has the stamp", 1,
 		func(_ *stage.Stage, m *node, within bool) *oracle.Violation {
 			return stampWithClockAhead(m, oracle.Pick(within, time.Hour, 2*time.Hour))

@@ -61,7 +61,11 @@ func (n *node) undetectableErrors() (early, late time.Duration) {
 		return early, c.CommonError + c.Ahead
 	case c.Wrong != nil && mayHaveStartedAlone(w):
 		return early, c.Ahead
-	case c.CommonError != 0, n.checker.logTime.blindProposal:
+	case c.CommonError != 0:
+		// The clocks on probation cannot outvote the last reading of the wrong clock. Every clock is ahead
+		// by at least that much, and a step of up to a minute needs no probation.
+		return early, c.SlightlyAhead
+	case n.checker.logTime.blindProposal:
 		return early, 0
 	default:
 		return n.checker.logTime.stoppedAlone, 0

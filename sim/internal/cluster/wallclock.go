@@ -37,6 +37,7 @@ type WallClocks struct {
 	// the probation, or the moment at which a process reads its clock without knowing the time.
 	CommonBelievedAt int64
 	Ahead, Behind    time.Duration           // largest errors that the wrong clock has had, both positive
+	SlightlyAhead    time.Duration           // like Ahead, for errors of at most a minute that preceded CommonError
 	StartedWrong     bool                    // a process has started with a wrong clock
 	lastReader       [config.MaxNodes]uint32 // latest process of each node that has read its clock
 }
@@ -106,6 +107,9 @@ func (n *Node) JumpClock(ahead time.Duration) {
 	w.WallClocks.wrongBy = ahead
 	w.WallClocks.Ahead = max(w.WallClocks.Ahead, ahead)
 	w.WallClocks.Behind = max(w.WallClocks.Behind, -ahead)
+	if ahead <= time.Minute && w.WallClocks.CommonError == 0 {
+		w.WallClocks.SlightlyAhead = max(w.WallClocks.SlightlyAhead, ahead)
+	}
 	w.Counts[config.FaultClockJump]++
 	w.Line(trace.Clock, n.Id(), "wall clock jumps to an error of %v", ahead)
 }
