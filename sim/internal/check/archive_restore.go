@@ -86,8 +86,11 @@ func (a *archiveRecord) TargetAt(r archive.Range, i core.Instance, byTime bool) 
 		t.Instance = i
 		return t, i
 	}
-	for i < r.To.Instance && reference.Clock(i+1).Time == at {
-		i++
+	// Entries with the same time may follow the advertised range, which ends early after a late upload.
+	for _, span := range a.Timeline(r.Timeline).Restorable() {
+		for j := max(span.From, i+1); j <= span.To && reference.Clock(j).Time == at; j++ {
+			i = j
+		}
 	}
 	t.Time = at
 	if i < r.To.Instance {

@@ -35,5 +35,6 @@ func focusedOverload(o *Options, s *choice.Stream) {
 // ChecksDelays reports whether the run has greedy clients, and is without those faults of focusedOverload
 // that can delay a request for any length of time.
 func (o *Options) ChecksDelays() bool {
-	return o.Greedy > 0 && o.Lose == 0 && o.Faults&^FaultSet(0).With(FaultDropMaster) == 0
+	overloaded := o.Greedy > 0 && o.HeavyWork > 0 && !o.Ranges
+	return overloaded && o.Lose == 0 && o.Faults&^FaultSet(0).With(FaultDropMaster) == 0
 }
