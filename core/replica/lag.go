@@ -38,7 +38,7 @@ type lag struct {
 	state   lagState
 	refuses bool // whether requests fail with ErrBehind
 
-	ballot        core.Ballot   // promised ballot to which the next two fields refer
+	ballot        core.Ballot   // promised ballot to which masterApplied refers
 	masterApplied core.Instance // highest announcement, or 0 if there has been none
 	unreached     []milestone   // in ascending order
 	contactUntil  core.Time     // latest known core.Node.MasterUntil
@@ -79,7 +79,9 @@ func (l *lag) tick(now core.Time) {
 	if lostContact || l.ballot != n.Promised() {
 		l.ballot = n.Promised()
 		l.masterApplied = 0
-		l.unreached = nil
+		// Applying the committed entries needs no master. If their lag were forgotten, each new master would
+		// run at full speed at first, and add to the backlog.
+		l.unreached = slices.DeleteFunc(l.unreached, func(m milestone) bool { return lostContact || m.instance > n.Commit() })
 	}
 	if lostContact || l.r.installer.phase != installIdle || l.at(now) > l.r.requestTimeout() {
 		l.state = catchingUp

@@ -56,6 +56,19 @@ func TestLag_ASlowFollowerSlowsBulkUpdatesAndThenRefusesRequests(t *testing.T) {
 	require.NotContains(t, b.sms[m].Updates, "refused")
 }
 
+func TestLag_ANewMasterIsSlowedByTheBacklogOfTheOldOne(t *testing.T) {
+	b, m, followers := newForwardingBench(t, 3)
+	slow := followers[0]
+	b.countUpdates(m, slow, put("a"), time.Second)
+	before := b.status(slow).Lag
+	successor := b.nodes[followers[1]]
+	b.nodes[m].HandOver(b.now, successor.cfg.nodeName(), "move")
+	b.iterateWithout(JobApply, slow, 50)
+	require.True(t, successor.Leads())
+	require.Greater(t, b.status(slow).Lag, before)
+	require.Greater(t, successor.lag.slowFollowerUntil, b.now)
+}
+
 func TestLag_ARestartedNodeIsBehindButDoesNotSlowTheMaster(t *testing.T) {
 	b, m, followers := newForwardingBench(t, 3)
 	away := followers[0]
