@@ -123,6 +123,10 @@ func (n *Node) Restarted() []Event {
 		e.Ballot = h.ballot
 		e.Instance = n.acceptor.commit + Instance(k) + 1
 		e.ValueHash = h.value.Hash()
+		if h.lost() { // a step during the host's startup has already begun the second stage of the repair
+			e.Ballot = n.acceptor.damage.bound(e.Instance)
+			e.ValueHash = 0
+		}
 		events = append(events, e)
 	}
 	return append(events, n.afterGap(e)...)
