@@ -398,7 +398,7 @@ const maxUnverifiedFreezes = 6
 // master. Followers compare digests only with the master, and another master may be able to reach
 // more of them.
 func (n *Node) tickUnverified() {
-	if n.digests.verdict != VerdictUnverified || n.now < n.digests.freezeAt || n.learner.commit < n.proposer.barrier || len(n.proposer.inFlight) > 0 || n.changingVoters() {
+	if n.now < n.unverifiedWake() {
 		return
 	}
 	n.digests.freezes++
@@ -408,4 +408,13 @@ func (n *Node) tickUnverified() {
 	}
 	n.digests.freezeAt = n.now.Add(n.cfg.LeasePeriod / 2)
 	n.proposeFreeze()
+}
+
+// unverifiedWake returns the time at which tickUnverified has work to do, or Never.
+func (n *Node) unverifiedWake() Time {
+	if n.digests.verdict != VerdictUnverified || n.learner.commit < n.proposer.barrier ||
+		len(n.proposer.inFlight) > 0 || n.changingVoters() {
+		return Never
+	}
+	return n.digests.freezeAt
 }

@@ -189,6 +189,9 @@ func TestDigests_AnUnverifiedMasterAsksForTheNextDigest(t *testing.T) {
 			proposed++
 		}
 		s.replies(2)
+		if s.n.InFlight() == 0 {
+			require.LessOrEqual(t, s.eff.Wake, s.n.digests.freezeAt, "the next attempt does not wait for other input")
+		}
 	}
 	require.Equal(t, 2, proposed, "two in a lease period")
 	for range 9 {

@@ -181,7 +181,8 @@ func (n *Node) stallTimeout() time.Duration {
 }
 
 func (n *Node) masterWake() Time {
-	wake := min(n.lease.heartbeatAt, n.proposer.commitNoticeAt, n.lease.stepDownAt, n.stallWake(), n.bumpWake())
+	wake := min(n.lease.heartbeatAt, n.proposer.commitNoticeAt, n.lease.stepDownAt, n.stallWake(), n.bumpWake(),
+		n.unverifiedWake())
 	if n.proposer.handOver.active {
 		wake = min(wake, n.proposer.handOver.deadline, n.proposer.handOver.heartbeatAt)
 	}
