@@ -328,6 +328,7 @@ func TestUpdateWithUnknownOutcomeIsNeverRetried(t *testing.T) {
 		"a length of 2 GiB":            {say: []byte{0, 0, 0, 0, 0xff, 0xff, 0xff, 0x7f}, execute: true},
 		"silence":                      {stall: true, execute: true},
 		"no longer master":             {say: lost, execute: true},
+		"unreadable previous value":    {say: wire.AppendError(nil, command.CodeUnknownFailure, ""), execute: true},
 		"going down, not at the start": {say: wire.AppendError(nil, command.CodeGoingDown, ""), close: true},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -244,6 +244,11 @@ func (s *attemptLog) fail(err, cause error) error {
 
 // refused returns the error for a call that the server at endpoint rejected with e.
 func (s *attemptLog) refused(endpoint string, e *command.Error) error {
+	return s.responded(sentinelFor(e, s.op), endpoint, e)
+}
+
+// responded returns an error that wraps err, for a call to which the server at endpoint responded with e.
+func (s *attemptLog) responded(err error, endpoint string, e *command.Error) error {
 	return &Error{Op: s.op.String(), Key: s.key, Attempts: s.attempts, Endpoint: endpoint,
-		Code: e.Code, Message: e.Message, Err: sentinelFor(e, s.op)}
+		Code: e.Code, Message: e.Message, Err: err}
 }

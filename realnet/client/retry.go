@@ -187,6 +187,9 @@ func (c *Client) onMaster(ctx context.Context, r request) (wire.Reply, error) {
 		case err == nil && mayRetry(reply.Err.Code, r.update):
 			s.recordFailure(endpoint, reply.Err)
 			c.followRedirect(m, reply.Err)
+		case err == nil && r.update && reply.Err.Code == command.CodeUnknownFailure:
+			// A node also uses this code if it has executed the update, but cannot read its result.
+			return reply, s.responded(ErrOutcomeUnknown, endpoint, reply.Err)
 		case err == nil:
 			return reply, s.refused(endpoint, reply.Err)
 		case sent && r.update:

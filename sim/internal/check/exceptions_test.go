@@ -30,6 +30,15 @@ func TestExceptions_AcceptOnlyTheirCases(t *testing.T) {
 	}
 }
 
+func TestFailedRead_ExcusesOnlyReadErrorsOfACorruptDisk(t *testing.T) {
+	n := newStage(stage.Options(1)).Boot()
+	require.False(t, n.ExcusesFailedRead(command.CodeUnknownFailure))
+	n.Exempt(cluster.ExemptNeedsRepair)
+	n.SetDamaged(true)
+	require.True(t, n.ExcusesFailedRead(command.CodeUnknownFailure))
+	require.False(t, n.ExcusesFailedRead(command.CodeNotFound))
+}
+
 // Every exception is described completely, applies to registered checks, and is named by a test.
 func TestExceptions_HaveCases(t *testing.T) {
 	var tests []byte

@@ -433,12 +433,17 @@ func query(v *kvstore.View, q command.Query) command.QueryResult {
 // respondToRead sends the response to a read. If the read failed on a node with known corruption,
 // it is treated as rejected, so that the history contains no result for it.
 func (n *Node) respondToRead(r *Request) {
-	if r.Reply.Code == command.CodeUnknownFailure && n.W.Exceptions.Waive(exception.FailedRead, n.LacksData()) {
+	if n.ExcusesFailedRead(r.Reply.Code) {
 		r.Refused = r.Reply.Message
 		n.Reply(r, NothingHappened)
 		return
 	}
 	n.Reply(r, Success)
+}
+
+// ExcusesFailedRead reports whether code is that of a failed read, and the node's known corruption explains it.
+func (n *Node) ExcusesFailedRead(code command.Code) bool {
+	return code == command.CodeUnknownFailure && n.W.Exceptions.Waive(exception.FailedRead, n.LacksData())
 }
 
 // HandleResponse forwards a response from the replica to the client that sent the request.
@@ -490,6 +495,10 @@ func (n *Node) HandleResponse(a *replica.Response) {
 		r.Instance = a.Instance
 		n.W.Coverage.HitIf(r.AnyNode && r.AtFollower, MarkForwarded)
 		n.W.Checks.Acknowledged(n, r)
+		if _, readsValue := a.Result.(*kvstore.Pending); readsValue && n.ExcusesFailedRead(r.result.Code) {
+			n.Reply(r, Unknown) // as the Go client reports it
+			return
+		}
 		n.Reply(r, Success)
 	}
 }

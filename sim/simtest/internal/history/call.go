@@ -128,7 +128,7 @@ func (c *Call) CompleteNative(reply wire.Reply, err error) {
 		failure = *reply.Err
 	}
 	switch {
-	case errors.Is(err, client.ErrOutcomeUnknown) || failure.Code == command.CodeUnknownFailure:
+	case errors.Is(err, client.ErrOutcomeUnknown), c.Update == nil && failure.Code == command.CodeUnknownFailure:
 		c.Outcome = Unknown
 	case err != nil && reply.Err == nil || refusal(failure.Code):
 		c.Outcome = Refused
