@@ -184,6 +184,7 @@ func (c *Checker) Traced(of *cluster.Node, e *core.Event) {
 		}
 	case core.ActMaster:
 		n.Truth.Members.BecameMaster(n.Seat, e.Commit)
+		n.noteForwardsToSelf()
 	case core.ActStepDown:
 		if n.IsMaster {
 			n.responses.masterUntil = c.w.Now

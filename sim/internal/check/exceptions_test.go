@@ -39,6 +39,20 @@ func TestFailedRead_ExcusesOnlyReadErrorsOfACorruptDisk(t *testing.T) {
 	require.False(t, n.ExcusesFailedRead(command.CodeNotFound))
 }
 
+func TestMaxQueued_ExceedsTheWaitingRequestsOnlyAfterAForwardedUpdate(t *testing.T) {
+	for _, forwarded := range []bool{false, true} {
+		n := inspect(newStage(stage.Options(1)).Boot())
+		r := &cluster.Request{}
+		r.AnyNode = forwarded
+		r.Op.Update = command.Nop{}
+		n.Waiting = append(n.Waiting, r)
+		n.noteForwardsToSelf()
+		require.Equal(t, forwarded, n.maxQueued() > 1)
+		n.W.Now += responseTimeout*longestDiskTimeout(n.W) + 1
+		require.Equal(t, 1, n.maxQueued())
+	}
+}
+
 // Every exception is described completely, applies to registered checks, and is named by a test.
 func TestExceptions_HaveCases(t *testing.T) {
 	var tests []byte

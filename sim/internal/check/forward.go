@@ -70,6 +70,16 @@ func checkForwarding(seat core.Seat, s *replica.Status, updates, bytes int) *ora
 	return nil
 }
 
+// noteForwardsToSelf records that a new master receives the updates that it has been holding as their origin.
+// Their time in its queue begins only now, and can outlast the wait of their clients.
+func (n *node) noteForwardsToSelf() {
+	for _, r := range n.Waiting {
+		if r.AnyNode && r.Op.Update != nil {
+			n.bounds.forwardedAt = n.W.Now
+		}
+	}
+}
+
 // maxQueued returns the number of updates that may be in the process's queue. A master also queues
 // forwarded updates, whose clients wait at their origins, but only for a limited time.
 func (n *node) maxQueued() int {
