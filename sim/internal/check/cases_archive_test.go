@@ -3,7 +3,10 @@ package check
 import (
 	"bytes"
 	"io"
+	"testing"
 	"time"
+
+	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
@@ -25,6 +28,11 @@ func newTestArchive(retention time.Duration) *testArchive {
 	for i := range core.Instance(9) {
 		values = append(values, core.TimestampValue(timestampOf(i+1)))
 	}
+	return archiveOf(values, retention)
+}
+
+// archiveOf is like newTestArchive, for a log with the nine given values.
+func archiveOf(values []core.Value, retention time.Duration) *testArchive {
 	a := &testArchive{reference: &oracle.Reference{Log: oracle.ChosenValues(values...)}}
 	a.reference.Log.Genesis = oracle.TestGenesis()
 	a.Objects = archive.Memory{}
@@ -89,6 +97,18 @@ func encodeBackup(values []core.Value) []byte {
 
 func rangeThrough(i core.Instance, at core.WallTime) []core.ArchiveRange {
 	return []core.ArchiveRange{{Timeline: 1, From: core.ArchivePoint{Instance: 2, Time: timestampOf(2)}, To: core.ArchivePoint{Instance: i, Time: at}}}
+}
+
+func TestTargetAt_ExpectsTheLastArchivedEntryOfThatTime(t *testing.T) {
+	for lastOfThatTime, want := range map[core.Instance]core.Instance{6: 6, 7: 7, 9: 8} {
+		var values []core.Value
+		for i := core.Instance(1); i <= 9; i++ {
+			values = append(values, core.TimestampValue(timestampOf(oracle.Pick(i <= lastOfThatTime, min(i, 6), i))))
+		}
+		advertised := archive.Range{Timeline: 1, To: archive.Point{Instance: 6}}
+		_, got := archiveOf(values, 0).TargetAt(advertised, 6, true)
+		require.Equal(t, want, got)
+	}
 }
 
 // Cases of archive-restores.

@@ -39,6 +39,14 @@ func TestFailedRead_ExcusesOnlyReadErrorsOfACorruptDisk(t *testing.T) {
 	require.False(t, n.ExcusesFailedRead(command.CodeNotFound))
 }
 
+func TestFailedRead_RequiresThatTheUpdateWasExecuted(t *testing.T) {
+	update := command.Encode(command.Replace{Key: "a"})
+	r := &cluster.Request{Encoded: update, Instance: 1}
+	require.Nil(t, checkExecuted(oracle.ChosenValues(core.EncodeBatch([][]byte{update})), r))
+	require.NotNil(t, checkExecuted(oracle.ChosenValues(oracle.Set("a"), core.EncodeBatch([][]byte{update})), r))
+	require.NotNil(t, checkExecuted(oracle.ChosenValues(), r))
+}
+
 func TestMaxQueued_ExceedsTheWaitingRequestsOnlyAfterAForwardedUpdate(t *testing.T) {
 	for _, forwarded := range []bool{false, true} {
 		n := inspect(newStage(stage.Options(1)).Boot())
@@ -159,6 +167,15 @@ var exceptionCases = []oracle.ExceptionCase{
 			s.WallClocks.CommonError = time.Hour
 			s.WallClocks.CommonBelievedAt = s.Now + 1
 			return stampAt(m, ahead)
+		}),
+	onStage(exception.WrongClocks, "the reading that was slightly ahead has expired", "has the stamp", 3,
+		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
+			m.JumpClock(time.Minute)
+			m.JumpClock(0)
+			s.Now += readingPeriods*int64(longestPeriodUsed(m.W)) + oracle.Pick[int64](within, 0, 1)
+			s.JumpAllClocks()
+			s.WallClocks.CommonBelievedAt = s.Now + 1
+			return stampAt(m, time.Minute)
 		}),
 	onStage(exception.WrongClocks, "right clocks outvote one that is slightly ahead", "has the stamp", 3,
 		func(s *stage.Stage, m *node, within bool) *oracle.Violation {

@@ -13,6 +13,10 @@ import (
 
 // This file computes the limits that the check log-time applies to the time in a proposal.
 
+// readingPeriods is the number of lease periods for which a clock reading can influence the master. It may be
+// in transit for one period, and is then used for three.
+const readingPeriods = 4
+
 // logTimeState is the state of the check log-time.
 type logTimeState struct {
 	// blindProposal is true if a node has proposed an entry before it had applied any timestamp, after the
@@ -64,7 +68,7 @@ func (n *node) undetectableErrors() (early, late time.Duration) {
 	case c.CommonError != 0:
 		// The clocks on probation cannot outvote the last reading of the wrong clock. Every clock is ahead
 		// by at least that much, and a step of up to a minute needs no probation.
-		return early, c.SlightlyAhead
+		return early, c.SlightlyAhead(readingPeriods * longestPeriodUsed(w))
 	case n.checker.logTime.blindProposal:
 		return early, 0
 	default:

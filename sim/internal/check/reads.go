@@ -1,6 +1,8 @@
 package check
 
 import (
+	"bytes"
+
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
@@ -77,4 +79,16 @@ func (n *node) checkAcknowledged(r *cluster.Request) {
 	if !r.AnyNode {
 		n.W.Report(oracle.CheckChosenInOwnBallot(n.Truth.Log, n.Seat, n.Ledger.MemberAt(r.Instance), r.Instance))
 	}
+	if r.ResultUnreadable {
+		n.W.Report(checkExecuted(n.Truth.Log, r))
+	}
+}
+
+// checkExecuted checks that an update is in the instance that its response names. The history cannot show
+// this for an update without a result, because it records the outcome as unknown.
+func checkExecuted(log *oracle.ChosenLog, r *cluster.Request) *oracle.Violation {
+	if r.Instance > log.Prefix || !bytes.Contains(log.Value(r.Instance), r.Encoded) {
+		return oracle.Violated("linearizable", "an update was acknowledged at instance %d, which does not contain it", r.Instance)
+	}
+	return nil
 }

@@ -61,6 +61,8 @@ type Request struct {
 	Applied  any // raw result of the update or the admin request
 	Reply    command.QueryResult
 	Refused  string // error text, if the request was rejected
+	// ResultUnreadable is true if the update was executed, but the value that it returns is on a corrupt page.
+	ResultUnreadable bool
 	// versionRefused is true if the request was rejected because some node's binary is too old or
 	// lacks a user function.
 	versionRefused bool
@@ -494,8 +496,10 @@ func (n *Node) HandleResponse(a *replica.Response) {
 		r.Applied = a.Result
 		r.Instance = a.Instance
 		n.W.Coverage.HitIf(r.AnyNode && r.AtFollower, MarkForwarded)
+		_, readsValue := a.Result.(*kvstore.Pending)
+		r.ResultUnreadable = readsValue && n.ExcusesFailedRead(r.result.Code)
 		n.W.Checks.Acknowledged(n, r)
-		if _, readsValue := a.Result.(*kvstore.Pending); readsValue && n.ExcusesFailedRead(r.result.Code) {
+		if r.ResultUnreadable {
 			n.Reply(r, Unknown) // as the Go client reports it
 			return
 		}

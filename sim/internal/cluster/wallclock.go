@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"math"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -37,9 +38,21 @@ type WallClocks struct {
 	// the probation, or the moment at which a process reads its clock without knowing the time.
 	CommonBelievedAt int64
 	Ahead, Behind    time.Duration           // largest errors that the wrong clock has had, both positive
-	SlightlyAhead    time.Duration           // like Ahead, for errors of at most a minute that preceded CommonError
 	StartedWrong     bool                    // a process has started with a wrong clock
 	lastReader       [config.MaxNodes]uint32 // latest process of each node that has read its clock
+
+	commonJumpAt int64         // simulated time at which CommonError began
+	slightError  time.Duration // last error of the wrong clock before that time that was at most a minute ahead
+	slightUntil  int64         // simulated time at which slightError ended, or math.MaxInt64
+}
+
+// SlightlyAhead returns the error of the wrong clock if it was at most a minute ahead during the given period
+// before all clocks jumped. Otherwise it returns 0.
+func (c *WallClocks) SlightlyAhead(period time.Duration) time.Duration {
+	if c.slightUntil < c.commonJumpAt-int64(period) {
+		return 0
+	}
+	return c.slightError
 }
 
 // TrueTime returns the calendar time that a perfect clock would show.
@@ -85,16 +98,22 @@ func (w *World) drawClockJump(slot uint32) {
 func (w *World) drawCommonJump(slot uint32) {
 	odds := choice.Odds{PPM: w.Opts.Rates[config.FaultAllClocksJump], Outcomes: 1}
 	if w.WallClocks.CommonError == 0 && w.Choose(choice.Identity{N: slot}, choice.DecideAllClocksJump, odds) != 0 {
-		w.WallClocks.CommonError = year
-		w.WallClocks.CommonBelievedAt = w.Now + int64(replica.ClockProbation)*9/10 // a clock may run fast
-		for _, n := range w.Nodes {
-			if !n.Up || n.Replica == nil || n.Replica.Status(n.Clk.At(w.Now)).Clock.LogTime == 0 {
-				w.WallClocks.CommonBelievedAt = w.Now
-			}
-		}
-		w.Counts[config.FaultAllClocksJump]++
-		w.TraceCluster(trace.Clock, -1, "all wall clocks jump a year ahead")
+		w.JumpAllClocks()
 	}
+}
+
+// JumpAllClocks moves all wall clocks a year ahead. It may be called once per run.
+func (w *World) JumpAllClocks() {
+	w.WallClocks.CommonError = year
+	w.WallClocks.commonJumpAt = w.Now
+	w.WallClocks.CommonBelievedAt = w.Now + int64(replica.ClockProbation)*9/10 // a clock may run fast
+	for _, n := range w.Nodes {
+		if !n.Up || n.Replica == nil || n.Replica.Status(n.Clk.At(w.Now)).Clock.LogTime == 0 {
+			w.WallClocks.CommonBelievedAt = w.Now
+		}
+	}
+	w.Counts[config.FaultAllClocksJump]++
+	w.TraceCluster(trace.Clock, -1, "all wall clocks jump a year ahead")
 }
 
 // JumpClock sets the error of the node's wall clock. Only one node of a run may be given an error.
@@ -107,8 +126,10 @@ func (n *Node) JumpClock(ahead time.Duration) {
 	w.WallClocks.wrongBy = ahead
 	w.WallClocks.Ahead = max(w.WallClocks.Ahead, ahead)
 	w.WallClocks.Behind = max(w.WallClocks.Behind, -ahead)
-	if ahead <= time.Minute && w.WallClocks.CommonError == 0 {
-		w.WallClocks.SlightlyAhead = max(w.WallClocks.SlightlyAhead, ahead)
+	w.WallClocks.slightUntil = min(w.WallClocks.slightUntil, w.Now)
+	if 0 < ahead && ahead <= time.Minute && w.WallClocks.CommonError == 0 {
+		w.WallClocks.slightError = ahead
+		w.WallClocks.slightUntil = math.MaxInt64
 	}
 	w.Counts[config.FaultClockJump]++
 	w.Line(trace.Clock, n.Id(), "wall clock jumps to an error of %v", ahead)
