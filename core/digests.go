@@ -184,6 +184,7 @@ func (n *Node) digestReports() []DigestReport {
 // onMasterDigests compares the digests in a heartbeat with the local ones. Each digest counts for
 // the master and for every voter that the master lists as agreeing.
 func (n *Node) onMasterDigests(from Seat, reports []DigestReport) {
+	n.forgetDissent(^SeatSet(0).With(from))
 	for _, r := range reports {
 		own := n.compare(from, r.Digest)
 		if own == nil {
@@ -201,6 +202,9 @@ func (n *Node) onMasterDigests(from Seat, reports []DigestReport) {
 // onFollowerDigests compares the digests in a heartbeat response with the master's own. It returns
 // early if the master finds that it has diverged and steps down.
 func (n *Node) onFollowerDigests(from Seat, digests []Digest) {
+	if len(digests) == 0 {
+		n.forgetDissent(SeatSet(0).With(from)) // the follower has restarted or is replacing its state
+	}
 	for _, m := range digests {
 		own := n.compare(from, m)
 		if own == nil {
@@ -328,7 +332,18 @@ func (n *Node) forgetDigestsOf(seat Seat) {
 	for _, kept := range n.digests.kept {
 		for k := range kept {
 			kept[k].agree &^= SeatSet(0).With(seat)
-			kept[k].differ = slices.DeleteFunc(slices.Clone(kept[k].differ), func(d seatSum) bool { return d.seat == seat })
+		}
+	}
+	n.forgetDissent(SeatSet(0).With(seat))
+}
+
+// forgetDissent discards the differing checksums of voters that may have replaced their state since they
+// reported them. A diverged node can give a snapshot to a peer and then repair itself. Its old checksum and
+// that of the copy would otherwise form a majority, and this node would discard a correct state.
+func (n *Node) forgetDissent(seats SeatSet) {
+	for _, kept := range n.digests.kept {
+		for k := range kept {
+			kept[k].differ = slices.DeleteFunc(slices.Clone(kept[k].differ), func(d seatSum) bool { return seats.Has(d.seat) })
 		}
 	}
 }

@@ -118,6 +118,38 @@ func TestDigests_ADivergedMasterStepsDownAtOnce(t *testing.T) {
 	require.Greater(t, s.n.election.abstainUntil, s.now, "as one who gave up")
 }
 
+// Node 1 diverges, gives a snapshot to node 2, and is repaired before node 2 has installed that snapshot.
+func TestDigests_AReplacedStateAndItsCopyAreNoMajority(t *testing.T) {
+	right := digestOf(DigestChain, 64, 1)
+	wrong := digestOf(DigestChain, 64, 9)
+	for role, run := range map[string]func(*solo){
+		"follower": func(s *solo) {
+			s.beats(DigestReport{wrong, 0b010})
+			s.wait(2 * testLease)
+			s.hear(2, &Heartbeat{B: b2, Round: 1, Period: testLease, First: 100, Commit: 99, Last: 99,
+				Digests: []DigestReport{{wrong, 0b100}}})
+		},
+		"new master": func(s *solo) {
+			s.beats(DigestReport{wrong, 0b010})
+			s.lead()
+			s.replies(2, wrong)
+		},
+		"master": func(s *solo) {
+			s.leads()
+			s.replies(1, wrong)
+			s.replies(1)
+			s.replies(2, wrong)
+		},
+	} {
+		t.Run(role, func(t *testing.T) {
+			s := soloAt(t)
+			s.step(Digests{[]Digest{right}})
+			run(s)
+			require.Equal(t, VerdictUnverified, s.n.Verdict())
+		})
+	}
+}
+
 func TestDigests_ARebuiltPeerIsCheckedByItsNewDigests(t *testing.T) {
 	s := soloAt(t).leads()
 	s.step(Digests{[]Digest{digestOf(DigestChain, 64, 1)}})

@@ -165,6 +165,7 @@ func (n *Node) becomeMaster() {
 	n.election.readiness = readiness{readySince: Never, failedBallots: n.election.readiness.failedBallots}
 	n.proposer.commitNoticeAt = Never
 	n.digests.freezes = 0
+	n.forgetDissent(n.identity.voters)
 	n.lease.begin(n.now, n.stallTimeout())
 	n.trace(Event{Action: ActMaster, Ballot: n.proposer.ballot, Instance: n.proposer.barrier, Quorum: n.election.granted})
 	n.election.clear() // release the values held in the promises
