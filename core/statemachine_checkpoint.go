@@ -8,9 +8,6 @@ type Memtables interface {
 	// Dirty reports whether anything has been applied since the last freeze point. A local checkpoint
 	// does not reset it.
 	Dirty() bool
-	// Immutable returns the last instance in the immutable memtable, which is waiting to be
-	// checkpointed or is being checkpointed. It returns 0 if there is no such memtable.
-	Immutable() Instance
 	// Freeze makes the current memtable immutable so that it is checkpointed, for a clean shutdown
 	// or at an operator's request. Unlike a checkpoint that the log triggers, this is local to the
 	// node and does not affect any digest.
@@ -29,6 +26,9 @@ type Memtables interface {
 // methods. It may do so while an apply job is running, because they move data without changing the
 // contents that Apply and views observe.
 type Checkpointer interface {
+	// Immutable returns the last instance in the immutable memtable, which is waiting to be
+	// checkpointed or is being checkpointed. It returns 0 if there is no such memtable.
+	Immutable() Instance
 	// NextSlice returns the next unit of background work, which either checkpoints the immutable
 	// memtable or maintains the store file. It returns nil if there is no work. A checkpoint of the
 	// immutable memtable is started only if log is true, which indicates that the memtable's

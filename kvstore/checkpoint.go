@@ -103,7 +103,7 @@ const progressScale = 1024
 // Dirty implements core.Memtables.
 func (s *Store) Dirty() bool { return s.counters.entries > 0 }
 
-// Immutable implements core.Memtables.
+// Immutable implements core.Checkpointer.
 func (s *Store) Immutable() core.Instance {
 	if imm := s.base.p.Load().immutable; imm != nil {
 		return imm.applied

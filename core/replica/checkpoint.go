@@ -198,7 +198,8 @@ func (c *checkpointer) paceSlices(now core.Time) {
 	if c.r.stopping.begun || len(c.r.admin.checkpoints) > 0 || c.r.memoryFull {
 		c.nextSliceAt = now
 	}
-	if newest, _ := c.r.sm.Checkpoints(); newest != c.newest || c.immutable != 0 && newest >= c.immutable {
+	// The newest checkpoint does not change if the same instance is written a second time.
+	if newest, _ := c.r.sm.Checkpoints(); newest != c.newest || c.immutable != 0 && c.r.sm.Immutable() != c.immutable {
 		c.newest = newest
 		c.written = true
 		c.r.discarder.noteWrite(now, forCheckpoint, nil)

@@ -213,7 +213,7 @@ func (j *journal) NextSlice(log bool) core.Slice {
 		return &slice{j: j, chore: true}
 	case j.frozen != nil && log:
 		return &slice{j: j}
-	case j.frozen == nil && j.chores > 0:
+	case j.chores > 0:
 		j.chores--
 		return &slice{j: j, chore: true}
 	default:

@@ -75,3 +75,29 @@ func TestReplica_AStopDoesNotWaitForCheckpointsThatFreeSpace(t *testing.T) {
 	b.nodes[m].Stop(b.now, "stop")
 	require.Empty(t, b.nodes[m].admin.checkpoints)
 }
+
+// A second checkpoint of the same instance waits for the log, and compaction runs in the meantime. If such a job
+// counted as the checkpoint, a node with a full disk would request more compaction after each job, without end.
+func TestCheckpointer_CompactionDoesNotCompleteARepeatedCheckpoint(t *testing.T) {
+	b := newBench(t, 1)
+	m := b.elect()
+	require.NoError(t, b.submit(m, "a").Err)
+	r := b.nodes[m]
+	r.Checkpoint("first")
+	b.until("a checkpoint", func() bool { return b.status(m).Checkpoint > 0 })
+	require.True(t, r.freezer.freezeLocally(b.now))
+	require.Equal(t, r.checkpointer.newest, r.checkpointer.immutable)
+
+	r.space.noteDiskFull(b.now)
+	r.sm.Shrink()
+	for jobs := 0; ; jobs++ {
+		require.Less(t, jobs, 100)
+		s := r.sm.NextSlice(false)
+		if s == nil {
+			require.Positive(t, jobs)
+			return
+		}
+		s.Run()
+		r.checkpointer.finishSlice(b.now, s)
+	}
+}
