@@ -47,6 +47,21 @@ func TestFailedRead_RequiresThatTheUpdateWasExecuted(t *testing.T) {
 	require.NotNil(t, checkExecuted(oracle.ChosenValues(), r))
 }
 
+func TestFairTurns_CountsFromTheEndOfTheFirstCatchUp(t *testing.T) {
+	s := newStage(stage.Options(3))
+	master := s.Boot()
+	s.Wait(10)
+	follower := inspect(s.Others(master)[0])
+	caughtUp := follower.checker.overload.startingUntil[follower.Seat]
+	require.Positive(t, caughtUp)
+	require.Less(t, caughtUp, s.Now)
+
+	s.Crash(master)
+	s.Crash(s.Others(master)[1])
+	s.Wait(100)
+	require.Equal(t, caughtUp, follower.checker.overload.startingUntil[follower.Seat], "a stale node is not excused")
+}
+
 func TestMaxQueued_ExceedsTheWaitingRequestsOnlyAfterAForwardedUpdate(t *testing.T) {
 	for _, forwarded := range []bool{false, true} {
 		n := inspect(newStage(stage.Options(1)).Boot())
@@ -176,6 +191,19 @@ var exceptionCases = []oracle.ExceptionCase{
 			s.JumpAllClocks()
 			s.WallClocks.CommonBelievedAt = s.Now + 1
 			return stampAt(m, time.Minute)
+		}),
+	onStage(exception.WrongClocks, "all clocks jump further than the log can be ahead", "has the stamp", 1,
+		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
+			s.WallClocks.CommonError = oracle.Pick(within, time.Hour, time.Hour+time.Second)
+			s.WallClocks.CommonBelievedAt = s.Now + 1
+			return stampWithClockAhead(m, 2*time.Hour)
+		}),
+	onStage(exception.WrongClocks, "the step is longer than an outage", "has the stamp", 1,
+		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
+			m.JumpClock(2 * longestOutage)
+			s.WallClocks.CommonError = 2 * longestOutage
+			s.WallClocks.CommonBelievedAt = s.Now + 1
+			return stampWithClockAhead(m, 3*longestOutage+oracle.Pick(within, 0, time.Minute))
 		}),
 	onStage(exception.WrongClocks, "right clocks outvote one that is slightly ahead", "has the stamp", 3,
 		func(s *stage.Stage, m *node, within bool) *oracle.Violation {

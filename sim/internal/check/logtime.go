@@ -17,6 +17,9 @@ import (
 // in transit for one period, and is then used for three.
 const readingPeriods = 4
 
+// longestOutage is the time by which the clock of a node that starts may be ahead of its log.
+const longestOutage = 30 * 24 * time.Hour
+
 // logTimeState is the state of the check log-time.
 type logTimeState struct {
 	// blindProposal is true if a node has proposed an entry before it had applied any timestamp, after the
@@ -63,6 +66,9 @@ func (n *node) undetectableErrors() (early, late time.Duration) {
 	switch {
 	case c.CommonError != 0 && w.Now >= c.CommonBelievedAt:
 		return early, c.CommonError + c.Ahead
+	case c.CommonError != 0 && c.CommonError <= c.Ahead && mayHaveStartedAlone(w):
+		// The log may already be as far ahead as the clocks have jumped, so that the rest looks like an outage.
+		return early, c.Ahead + min(c.CommonError, longestOutage)
 	case c.Wrong != nil && mayHaveStartedAlone(w):
 		return early, c.Ahead
 	case c.CommonError != 0:

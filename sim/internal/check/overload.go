@@ -9,6 +9,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
@@ -34,6 +35,9 @@ type overloadState struct {
 	masterSince       int64
 	byMaster          arrivals         // instances that a holder of the lease has published
 	refusedAt         map[string]int64 // latest ErrBusy by user, only used for lookups
+	// startingUntil is the last time at which each node had no readable state, or had not caught up since its
+	// start. A node forwards no updates until then.
+	startingUntil [config.MaxNodes]int64
 }
 
 // arrivals holds the time at which each instance first reached some stage. Element 0 is for instance 1.
@@ -68,6 +72,11 @@ func (c *Checker) observeOverload() {
 	for _, t := range w.Truths {
 		s.chosen.extend(t.Log.Prefix, w.Now)
 		s.published.extend(t.Serving.Published, w.Now)
+	}
+	for _, n := range c.nodes {
+		if n.Replica != nil && n.Replica.Reads().Freshness().Until == 0 {
+			s.startingUntil[n.Seat] = w.Now
+		}
 	}
 	holder := w.Truth.Leases.Holder
 	if !w.Opts.ChecksDelays() || w.Healed || holder == core.NoSeat {
@@ -147,7 +156,8 @@ func (n *node) checkServed(r *cluster.Request) {
 	if r.Load.Heavy || w.Opts.KnownCost {
 		limit += 2 * cluster.GreedyUsers // the update waits for its turn
 	}
-	w.Report(checkTurn(r.Load.User, heavyBetween(n.Truth, s.byMaster.before(r.Sent), r.Instance-1), limit))
+	since := max(r.Sent, s.startingUntil[n.Seat])
+	w.Report(checkTurn(r.Load.User, heavyBetween(n.Truth, s.byMaster.before(since), r.Instance-1), limit))
 }
 
 func deadline(w *cluster.World) time.Duration {
