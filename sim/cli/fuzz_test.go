@@ -191,9 +191,10 @@ func TestWorkersAndProgressLinesDoNotWriteAtOnce(t *testing.T) {
 
 func TestConcurrentWorkersRunAllSeeds(t *testing.T) {
 	t.Setenv(actEnv, "die:2")
-	code, out, _ := call(t, "fuzz", "--seeds", "20", "--from", "1", "--profile", "smoke", "--keep-going", "--options", "clients=9", "--out", "", "--verbose")
+	code, out, _ := call(t, "fuzz", "--seeds", "20", "--from", "1", "--profile", "smoke", "--keep-going", "--options", "clients=9", "--out", "")
 	require.Equal(t, exitSafety, code)
 	require.Contains(t, out, "seeds=20 ")
+	require.Contains(t, out, "Coverage targets skipped")
 	require.Equal(t, "  arakoon-sim replay smoke:2 --options clients=9  the full trace", lastLine(out))
 }
 

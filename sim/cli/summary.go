@@ -150,13 +150,13 @@ func (h *fuzzer) print(out io.Writer, s *summary, all bool) {
 	if len(h.failed) == 0 && s.Seeds+s.Focused > 0 {
 		fmt.Fprintf(out, "No failures in %d runs (%v of simulated time) and %d short focused runs.\n",
 			s.Seeds, time.Duration(h.virtual).Round(time.Second), s.Focused)
-		s.printTargets(out)
 	}
 	if all || len(h.failed) == 0 || h.keepGoing {
+		if s.Seeds+s.Focused > 0 {
+			s.printTargets(out)
+		}
 		h.printMembers(out)
 		printExceptions(out, s.Exceptions)
-	}
-	if all || len(h.failed) == 0 {
 		// A sweep that starts at a focused seed has no other runs, so each focused run counts as a seed.
 		seeds := max(cmp.Or(s.Seeds, s.Focused), 1)
 		fmt.Fprintf(out, "fuzz profile=%s seeds=%d focused=%d twice=%d events=%d virtual=%ss failures=%d uncovered=%s "+
