@@ -29,6 +29,7 @@ type node struct {
 	maintenance maintenanceState
 	reads       readState
 	branch      branchState
+	start       startState
 
 	// These fields outlive a process.
 	images          imageState

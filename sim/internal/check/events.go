@@ -110,6 +110,7 @@ func (c *Checker) Exiting(of *cluster.Node) {
 	n.maintenance = maintenanceState{}
 	n.reads = readState{}
 	n.branch = branchState{}
+	n.start = startState{}
 	n.resetFetches()
 	n.retention.dirtySince = 0
 	clear(n.archiving.logReads[:])

@@ -52,14 +52,16 @@ func TestFairTurns_CountsFromTheEndOfTheFirstCatchUp(t *testing.T) {
 	master := s.Boot()
 	s.Wait(10)
 	follower := inspect(s.Others(master)[0])
-	caughtUp := follower.checker.overload.startingUntil[follower.Seat]
+	caughtUp := follower.start.until
 	require.Positive(t, caughtUp)
 	require.Less(t, caughtUp, s.Now)
 
 	s.Crash(master)
 	s.Crash(s.Others(master)[1])
 	s.Wait(100)
-	require.Equal(t, caughtUp, follower.checker.overload.startingUntil[follower.Seat], "a stale node is not excused")
+	require.Equal(t, caughtUp, follower.start.until, "a stale node is not excused")
+	follower.start.observe(s.Now, false)
+	require.Equal(t, caughtUp, follower.start.until, "a node that loses its state is not excused")
 }
 
 func TestMaxQueued_ExceedsTheWaitingRequestsOnlyAfterAForwardedUpdate(t *testing.T) {
@@ -204,6 +206,15 @@ var exceptionCases = []oracle.ExceptionCase{
 			s.WallClocks.CommonError = 2 * longestOutage
 			s.WallClocks.CommonBelievedAt = s.Now + 1
 			return stampWithClockAhead(m, 3*longestOutage+oracle.Pick(within, 0, time.Minute))
+		}),
+	onStage(exception.WrongClocks, "the log was not ahead when all clocks jumped", "has the stamp", 1,
+		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
+			const ahead = 2 * longestOutage
+			m.JumpClock(ahead)
+			s.WallClocks.StartedWrong = true
+			s.WallClocks.CommonError = ahead
+			s.WallClocks.CommonBelievedAt = s.Now + 1
+			return stampAfter(m, oracle.Pick(within, ahead, 0), ahead+time.Minute)
 		}),
 	onStage(exception.WrongClocks, "right clocks outvote one that is slightly ahead", "has the stamp", 3,
 		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
@@ -416,12 +427,17 @@ func stampWithClockAhead(n *node, offset time.Duration) *oracle.Violation {
 }
 
 // stampAt checks a timestamp of the node that differs from the true time by offset.
-func stampAt(n *node, offset time.Duration) *oracle.Violation {
+func stampAt(n *node, offset time.Duration) *oracle.Violation { return stampAfter(n, offset, offset) }
+
+// stampAfter is like stampAt for a log whose time differs from the true time by logOffset.
+func stampAfter(n *node, logOffset, offset time.Duration) *oracle.Violation {
 	bounds := n.timestampBounds()
+	previous := core.TimestampValue(bounds.Now.Add(logOffset))
 	v := core.TimestampValue(bounds.Now.Add(offset))
+	clock := core.LogClock{}.After(previous)
 	var l oracle.LogTimes
-	l.Proposed(1, v.Hash(), bounds)
-	return l.Applied(0, 1, v, core.LogClock{}.After(v))
+	l.Proposed(2, v.Hash(), bounds)
+	return oracle.FirstOf(l.Applied(0, 1, previous, clock), l.Applied(0, 2, v, clock.After(v)))
 }
 
 func justArrived(n *node) *cluster.Request {

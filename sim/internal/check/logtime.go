@@ -44,8 +44,10 @@ func (n *node) timestampBounds() oracle.TimestampBounds {
 	if early, late := n.undetectableErrors(); early > 0 || w.Opts.Drift {
 		early += bounds.Early
 		late += bounds.Late
-		bounds.Waive = func(offset time.Duration) bool {
-			return w.Exceptions.Waive(exception.WrongClocks, -early <= offset && offset <= late) ||
+		outage := apparentOutage(w)
+		bounds.Waive = func(offset, step time.Duration) bool {
+			tooLate := offset > late+outage || offset > late && step > longestOutage
+			return w.Exceptions.Waive(exception.WrongClocks, -early <= offset && !tooLate) ||
 				w.Exceptions.Waive(exception.ClockDrift, w.Opts.Drift)
 		}
 	}
@@ -66,9 +68,6 @@ func (n *node) undetectableErrors() (early, late time.Duration) {
 	switch {
 	case c.CommonError != 0 && w.Now >= c.CommonBelievedAt:
 		return early, c.CommonError + c.Ahead
-	case c.CommonError != 0 && c.CommonError <= c.Ahead && mayHaveStartedAlone(w):
-		// The log may already be as far ahead as the clocks have jumped, so that the rest looks like an outage.
-		return early, c.Ahead + min(c.CommonError, longestOutage)
 	case c.Wrong != nil && mayHaveStartedAlone(w):
 		return early, c.Ahead
 	case c.CommonError != 0:
@@ -80,6 +79,16 @@ func (n *node) undetectableErrors() (early, late time.Duration) {
 	default:
 		return n.checker.logTime.stoppedAlone, 0
 	}
+}
+
+// apparentOutage returns the part of a jump of all clocks that a single voter may mistake for an outage,
+// although the jump is on probation. That requires a log that its wrong clock has already moved as far ahead.
+func apparentOutage(w *cluster.World) time.Duration {
+	c := &w.WallClocks
+	if w.Now >= c.CommonBelievedAt || c.CommonError > c.Ahead || !mayHaveStartedAlone(w) {
+		return 0
+	}
+	return min(c.CommonError, longestOutage)
 }
 
 // longestPeriodUsed returns the longest lease period that any node has used.

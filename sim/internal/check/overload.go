@@ -9,7 +9,6 @@ import (
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
-	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
@@ -35,9 +34,19 @@ type overloadState struct {
 	masterSince       int64
 	byMaster          arrivals         // instances that a holder of the lease has published
 	refusedAt         map[string]int64 // latest ErrBusy by user, only used for lookups
-	// startingUntil is the last time at which each node had no readable state, or had not caught up since its
-	// start. A node forwards no updates until then.
-	startingUntil [config.MaxNodes]int64
+}
+
+// startState tracks the first catch-up of a process. The process forwards no updates until that has ended.
+type startState struct {
+	caughtUp bool
+	until    int64 // last simulated time at which caughtUp was false
+}
+
+func (s *startState) observe(now int64, fresh bool) {
+	s.caughtUp = s.caughtUp || fresh
+	if !s.caughtUp {
+		s.until = now
+	}
 }
 
 // arrivals holds the time at which each instance first reached some stage. Element 0 is for instance 1.
@@ -74,8 +83,8 @@ func (c *Checker) observeOverload() {
 		s.published.extend(t.Serving.Published, w.Now)
 	}
 	for _, n := range c.nodes {
-		if n.Replica != nil && n.Replica.Reads().Freshness().Until == 0 {
-			s.startingUntil[n.Seat] = w.Now
+		if n.Replica != nil {
+			n.start.observe(w.Now, n.Replica.Reads().Freshness().Until != 0)
 		}
 	}
 	holder := w.Truth.Leases.Holder
@@ -156,7 +165,7 @@ func (n *node) checkServed(r *cluster.Request) {
 	if r.Load.Heavy || w.Opts.KnownCost {
 		limit += 2 * cluster.GreedyUsers // the update waits for its turn
 	}
-	since := max(r.Sent, s.startingUntil[n.Seat])
+	since := max(r.Sent, n.start.until)
 	w.Report(checkTurn(r.Load.User, heavyBetween(n.Truth, s.byMaster.before(since), r.Instance-1), limit))
 }
 

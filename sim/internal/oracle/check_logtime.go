@@ -25,11 +25,12 @@ type TimestampBounds struct {
 	// Early and Late are the largest acceptable errors in either direction.
 	Early, Late time.Duration
 	// Waive, if not nil, reports whether an exception accepts a larger error. An early error is negative.
-	Waive func(time.Duration) bool
+	// step is the time by which the timestamp advances the time of the log.
+	Waive func(offset, step time.Duration) bool
 }
 
-func (b *TimestampBounds) allow(offset time.Duration) bool {
-	return -b.Early <= offset && offset <= b.Late || b.Waive != nil && b.Waive(offset)
+func (b *TimestampBounds) allow(offset, step time.Duration) bool {
+	return -b.Early <= offset && offset <= b.Late || b.Waive != nil && b.Waive(offset, step)
 }
 
 // Proposed records the proposal of a value with the given Value.Hash. Only the first one counts,
@@ -57,11 +58,13 @@ func (l *LogTimes) Applied(seat core.Seat, i core.Instance, v core.Value, clock 
 	}
 	l.clocks[i] = clock
 	stamp, stamped := v.Stamp()
-	if before := l.clocks[i-1]; clock.Time < max(before.Time, stamp) || clock.Elapsed < before.Elapsed {
-		return Violated("log-time", "n%d has the clock %v after instance %d, which has the stamp %v and follows the clock %v", seat, clock, i, stamp, before)
+	before := l.clocks[i-1]
+	if clock.Time < max(before.Time, stamp) || clock.Elapsed < before.Elapsed {
+		return Violated("log-time", "n%d has the clock %v after instance %d, which has the stamp %v and follows the clock %v",
+			seat, clock, i, stamp, before)
 	}
 	bounds, proposed := l.proposals[proposedValue{i, v.Hash()}]
-	if stamped && proposed && !bounds.allow(stamp.Sub(bounds.Now)) {
+	if stamped && proposed && !bounds.allow(stamp.Sub(bounds.Now), stamp.Sub(before.Time)) {
 		return Violated("log-time", "instance %d has the stamp %v, but was proposed at %v", i, stamp, bounds.Now)
 	}
 	return nil
