@@ -105,18 +105,19 @@ func TestJetcdAndGoClientExcludeEachOther(t *testing.T) {
 }
 
 // TestRustClientLogsInAndLocks uses Rust's etcd-client through its Python binding, which has no TLS.
-// The client logs in on one member and sends its next call to any other. The real etcd sometimes rejects
-// such a new token, so the test does not run against it.
+// The client logs in on one member and sends its next call to any other.
 func TestRustClientLogsInAndLocks(t *testing.T) {
 	python := filepath.Join(harness.Pip(t, "etcd-client-py=="+rustClientVersion), "python")
 	command := []string{python, "testdata/clients/rust_client.py"}
-	_, l := security{user: "app", prefix: "app/"}.deployArakoon(t)
-	c := startContest(t, l, command)
-	c.checkLock("app/lock")
-	assert.Contains(t, c.foreign.call("lock other/lock"), "permission denied")
+	security{user: "app", prefix: "app/"}.onBothStores(t, func(t *testing.T, l login) {
+		c := startContest(t, l, command)
+		c.checkLock("app/lock")
+		assert.Contains(t, c.foreign.call("lock other/lock"), "permission denied")
 
-	l.password = "wrong"
-	assert.Contains(t, startForeignClient(c.ctx, t, l, command).call("lock app/lock"), "invalid user ID or password")
+		l.password = "wrong"
+		response := startForeignClient(c.ctx, t, l, command).call("lock app/lock")
+		assert.Contains(t, response, "invalid user ID or password")
+	})
 }
 
 // foreignClient is a running program of testdata/clients. The program reads one command per line, and
