@@ -44,11 +44,37 @@ type trafficKind struct {
 }
 
 var trafficKinds = []trafficKind{
-	{"put-delete-lease", traffic.EtcdPutDeleteLease},
-	{"put", traffic.EtcdPut},
+	{"put-delete-lease", randomCompaction{traffic.EtcdPutDeleteLease}},
+	{"put", randomCompaction{traffic.EtcdPut}},
 	{"kubernetes", traffic.Kubernetes},
-	{"delete", traffic.EtcdDelete},
+	{"delete", randomCompaction{traffic.EtcdDelete}},
 	{"create-delete", traffic.KubernetesCreateDelete},
+}
+
+// randomCompaction replaces the compaction loop of a traffic generator. The original panics if a member's status has
+// a revision below the last compaction, but a status is local, and a node that has lost its disk starts empty.
+type randomCompaction struct{ traffic.Traffic }
+
+func (randomCompaction) RunCompactLoop(ctx context.Context, c *client.RecordingClient, p traffic.RunCompactLoopParam) {
+	const futureRevisions = 5 // some requests must fail because their revision does not exist yet
+	compacted := int64(2) // the revision of the first update
+	for ctx.Err() == nil {
+		select {
+		case <-p.Finish:
+			return
+		case <-time.After(p.Period):
+		}
+		limited, cancel := context.WithTimeout(ctx, traffic.RequestTimeout)
+		status, err := c.Status(limited, c.Endpoints()[0])
+		cancel()
+		if err != nil || status.Header.Revision < compacted {
+			continue
+		}
+		revision := compacted + rand.Int64N(status.Header.Revision-compacted+futureRevisions)
+		if _, err := c.Compact(ctx, revision); err == nil {
+			compacted = revision
+		}
+	}
 }
 
 // TestRobustnessTrafficSatisfiesEtcdModel runs the traffic of etcd's robustness tests under each of
