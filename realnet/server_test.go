@@ -61,6 +61,9 @@ func newTrio(t *testing.T, n int, edit func(i int, c *Config)) *trio {
 			MessagingPort: nettest.PortOf(ls[i]), ClientPort: nettest.PortOf(clients[i])})
 	}
 	t.Cleanup(func() {
+		if t.Failed() {
+			t.Logf("logs of the servers:\n%s", tr.logs)
+		}
 		for i, s := range tr.servers {
 			if s != nil {
 				tr.stop(i)

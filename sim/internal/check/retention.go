@@ -263,6 +263,7 @@ func (n *node) segments() []segmentInfo {
 		s := segmentInfo{Number: number}
 		if held := n.Ledger.Extents[number]; held != nil {
 			s.began = held.Began
+			s.Top = held.LastUnreadable
 			for k := range held.List {
 				s.Top = max(s.Top, held.List[k].MaxInstance())
 				s.entries += len(held.List[k].Entries)

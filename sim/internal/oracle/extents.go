@@ -31,7 +31,10 @@ func (p *Extent) MaxInstance() (top core.Instance) {
 type segmentExtents struct {
 	List    []Extent
 	Carried uint64 // number of the last batch that recovery copied into the segment
-	Began   int64  // simulated time of the first write to the segment
+	// LastUnreadable is the highest instance for which the segment records that its entry was unreadable, or 0.
+	// The segment must be kept while that instance is needed.
+	LastUnreadable core.Instance
+	Began          int64 // simulated time of the first write to the segment
 }
 
 // addExtent records the location of a durable batch and removes the extents that it overwrites.

@@ -56,6 +56,9 @@ type Ledger struct {
 // corruption or the end of the log. See core/tlog/batch.go.
 const firstNotice core.RecordKind = 128
 
+// unreadableNotice is the kind of record that takes the place of a corrupt entry.
+const unreadableNotice = firstNotice
+
 // Held is an entry that is durable in a log.
 type Held struct {
 	Ballot core.Ballot
@@ -110,6 +113,10 @@ func (l *Ledger) Add(b *Batch, g *ChosenLog) (found *Violation) {
 		found = Earlier(found, l.addRecord(&b.Records[i], promised, b.Hard.Promised, g))
 		if _, voids := voidedID(&b.Records[i]); voids && !b.Header {
 			l.VoidedIn = b.Segment
+		}
+		if r := &b.Records[i]; r.Kind == unreadableNotice {
+			segment := l.Extents[b.Segment]
+			segment.LastUnreadable = max(segment.LastUnreadable, r.Instance)
 		}
 	}
 	if l.EverDamaged && !carried {
