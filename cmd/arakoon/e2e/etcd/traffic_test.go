@@ -57,7 +57,7 @@ type randomCompaction struct{ traffic.Traffic }
 
 func (randomCompaction) RunCompactLoop(ctx context.Context, c *client.RecordingClient, p traffic.RunCompactLoopParam) {
 	const futureRevisions = 5 // some requests must fail because their revision does not exist yet
-	compacted := int64(2) // the revision of the first update
+	compacted := int64(2)     // the revision of the first update
 	for ctx.Err() == nil {
 		select {
 		case <-p.Finish:
