@@ -44,37 +44,26 @@ type trafficKind struct {
 }
 
 var trafficKinds = []trafficKind{
-	{"put-delete-lease", randomCompaction{traffic.EtcdPutDeleteLease}},
-	{"put", randomCompaction{traffic.EtcdPut}},
+	{"put-delete-lease", traffic.EtcdPutDeleteLease},
+	{"put", traffic.EtcdPut},
 	{"kubernetes", traffic.Kubernetes},
-	{"delete", randomCompaction{traffic.EtcdDelete}},
+	{"delete", traffic.EtcdDelete},
 	{"create-delete", traffic.KubernetesCreateDelete},
 }
 
-// randomCompaction replaces the compaction loop of a traffic generator. The original panics if a member's status has
-// a revision below the last compaction, but a status is local, and a node that has lost its disk starts empty.
-type randomCompaction struct{ traffic.Traffic }
+// lostDiskTraffic restarts the compaction loop of etcd's generator, which panics if a member's status has a revision
+// below the last compaction. A status is local, and a node that has lost its disk starts empty.
+type lostDiskTraffic struct{ traffic.Traffic }
 
-func (randomCompaction) RunCompactLoop(ctx context.Context, c *client.RecordingClient, p traffic.RunCompactLoopParam) {
-	const futureRevisions = 5 // some requests must fail because their revision does not exist yet
-	compacted := int64(2)     // the revision of the first update
-	for ctx.Err() == nil {
-		select {
-		case <-p.Finish:
-			return
-		case <-time.After(p.Period):
+func (l lostDiskTraffic) RunCompactLoop(ctx context.Context, c *client.RecordingClient, p traffic.RunCompactLoopParam) {
+	defer func() {
+		if reason := recover(); reason == "invalid argument to Int63n" {
+			l.RunCompactLoop(ctx, c, p)
+		} else if reason != nil {
+			panic(reason)
 		}
-		limited, cancel := context.WithTimeout(ctx, traffic.RequestTimeout)
-		status, err := c.Status(limited, c.Endpoints()[0])
-		cancel()
-		if err != nil || status.Header.Revision < compacted {
-			continue
-		}
-		revision := compacted + rand.Int64N(status.Header.Revision-compacted+futureRevisions)
-		if _, err := c.Compact(ctx, revision); err == nil {
-			compacted = revision
-		}
-	}
+	}()
+	l.Traffic.RunCompactLoop(ctx, c, p)
 }
 
 // TestRobustnessTrafficSatisfiesEtcdModel runs the traffic of etcd's robustness tests under each of
@@ -84,6 +73,9 @@ func TestRobustnessTrafficSatisfiesEtcdModel(t *testing.T) {
 	for i, fault := range trafficFaults {
 		kinds := harness.Size(trafficKinds, []trafficKind{trafficKinds[i%len(trafficKinds)]})
 		for _, kind := range kinds {
+			if fault.name == "lost-disk" {
+				kind.traffic = lostDiskTraffic{kind.traffic}
+			}
 			t.Run("arakoon/"+fault.name+"/"+kind.name, func(t *testing.T) {
 				require.NoError(t, fault.newRun(t, kind.traffic).check(t))
 			})
