@@ -26,31 +26,35 @@ func (tr *trio) newClient() *client.Client {
 	return c
 }
 
-// write sets the keys from..to-1, many at a time, and waits until every one is
-// acknowledged. If the lease period is short, the master may change at any time, so an update with
-// an unknown outcome is repeated.
+// write sets the keys from..to-1, many at a time, and waits until every one is acknowledged.
 func (tr *trio) write(from, to int) {
 	tr.t.Helper()
 	tr.master()
-	ctx, cancel := context.WithTimeout(context.Background(), nettest.Timeout)
-	defer cancel()
 	const writers = 64
 	var wg sync.WaitGroup
 	errs := make([]error, writers)
 	for w := range writers {
 		wg.Go(func() {
 			for i := from + w; i < to && errs[w] == nil; i += writers {
-				key := fmt.Sprintf("key%06d", i)
-				errs[w] = tr.client.Set(ctx, key, []byte("value"))
-				for !tr.hasLongLease() && errors.Is(errs[w], client.ErrOutcomeUnknown) && ctx.Err() == nil {
-					errs[w] = tr.client.Set(ctx, key, []byte("value"))
-				}
+				errs[w] = tr.writeKey(fmt.Sprintf("key%06d", i))
 			}
 		})
 	}
 	wg.Wait()
-	for _, err := range errs {
-		require.NoError(tr.t, err)
+	require.NoError(tr.t, errors.Join(errs...))
+}
+
+// writeKey sets one key. Each key has its own deadline, so that a stall fails the test and a slow disk does
+// not. If the lease period is short, the master may change at any time, so an update with an unknown outcome
+// is repeated.
+func (tr *trio) writeKey(key string) error {
+	ctx, cancel := context.WithTimeout(context.Background(), nettest.Timeout)
+	defer cancel()
+	for {
+		err := tr.client.Set(ctx, key, []byte("value"))
+		if tr.hasLongLease() || !errors.Is(err, client.ErrOutcomeUnknown) || ctx.Err() != nil {
+			return err
+		}
 	}
 }
 
