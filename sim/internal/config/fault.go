@@ -329,7 +329,7 @@ var classes = [faultEnd]FaultClass{
 		Description: "an operator transfers leadership four times per lease period for a while",
 		Purpose:     "an error that each new master adds accumulates"},
 	FaultHostile: {Name: "hostile", Family: familyMessage, Description: "a removed member sends forged messages before an event loop iteration",
-		Purpose: "a node acts on a message before it has checked the sender", PPM: []int{0}}, // see focusedRemovals
+		Purpose: "a node acts on a message before it has checked the sender", PPM: []int{0}}, // enabled with FaultRemove
 	FaultCancel: {Name: "cancel", Family: familyOperator, Description: "a client cancels an update that its node forwards",
 		Purpose: "an update is cancelled between two masters", PPM: []int{0, 0, 300_000}},
 	FaultCoalesce: {Name: "pairs", Family: familyMessage, Description: "a frame is delayed so that it arrives together with the next frame",

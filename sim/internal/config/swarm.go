@@ -85,8 +85,24 @@ func Swarm(seed uint64) Options {
 		o.swarmArchive(choice.NamedStream(seed, "options/archive"))
 		o.Alpha = choice.Pick(choice.NamedStream(seed, "options/alpha"), 0, 0, 0, 0, 1, 3)
 		o.swarmClocks(choice.NamedStream(seed, "options/clocks"))
+		o.swarmDependentFaults(seed)
 	}
 	return o
+}
+
+// swarmDependentFaults enables the faults that can occur only in combination with others.
+func (o *Options) swarmDependentFaults(seed uint64) {
+	if choice.NamedStream(seed, "options/dependent").Below(2) == 0 {
+		return
+	}
+	if o.Faults.Has(FaultRemove) {
+		o.Rates[FaultHostile] = 5_000
+	}
+	// A sync reports its error late only if the log has a single segment.
+	if o.Faults.Has(FaultSyncError) && PresetOf(seed) == "" {
+		o.MaxEntries = 0
+		o.Segment = 0
+	}
 }
 
 // swarmClocks gives a third of the runs clocks that stop, slow down and speed up. Some of the other runs use
