@@ -108,7 +108,7 @@ func decodeID(b []byte) (*idFile, error) {
 	id.cluster = f.Text()
 	id.node = f.Text()
 	if id.minVersion > core.Version {
-		return nil, newerID(b)
+		return nil, cmp.Or(newerID(b), fmt.Errorf("%w: malformed version requirement", errID))
 	}
 	if id.minVersion >= marginSince && bytes.Equal(f.Rest, []byte{1}) {
 		id.margin = f.U8() == 1
@@ -120,7 +120,7 @@ func decodeID(b []byte) (*idFile, error) {
 }
 
 // newerID returns an error that states the version required by the encoded ID file b, or nil if b
-// does not require a version newer than core.Version.
+// does not require a version newer than core.Version or the requirement is malformed.
 func newerID(b []byte) error {
 	f := newDecoder(b[min(preambleLen, len(b)):])
 	e := &core.NewerError{Cluster: f.U8(), Since: core.Instance(f.U64()), MaxVersion: core.Version}
