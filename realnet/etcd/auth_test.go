@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet"
@@ -255,6 +256,24 @@ func TestPasswords_ALaggingFollowerRefusesAnUpdateWithARevokedToken(t *testing.T
 	nettest.Eventually(t, "the put arrives", func() bool { return port.meters[pb.KV_Put_FullMethodName].started.Load() > 0 })
 	resume()
 	require.ErrorIs(t, <-result, rpctypes.ErrGRPCInvalidAuthToken)
+}
+
+// A client logs in again after the error for an invalid token, but gives up after a denial.
+func TestPasswords_AChangeDuringALargeRequestIsReportedAsAnInvalidToken(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, guard.Limits{})
+	c.addAlice()
+	conn := c.dialWithoutCertificate(0)
+	token, err := logIn(c.ctx, conn, "alice", "secret")
+	require.NoError(t, err)
+	const method = pb.KV_Put_FullMethodName
+	put, err := conn.NewStream(c.withToken(token), &grpc.StreamDesc{}, method)
+	require.NoError(t, err)
+	nettest.Eventually(t, "the put begins", func() bool { return c.ports[0].meters[method].started.Load() > 0 })
+
+	require.NoError(t, c.root.Admin().SetPassword(c.ctx, "alice", "secret"))
+	require.NoError(t, put.SendMsg(&pb.PutRequest{Key: []byte("a/1"), Value: make([]byte, 2*admission.SmallBytes)}))
+	require.ErrorIs(t, put.RecvMsg(new(pb.PutResponse)), rpctypes.ErrGRPCInvalidAuthToken)
 }
 
 func TestWatch_OnlyAChangeOfItsUsersRolesSchedulesAllWatchers(t *testing.T) {

@@ -3,6 +3,7 @@ package etcd
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"sync"
@@ -152,16 +153,22 @@ func (s *Server) endStaleSessions() {
 // caller's session.
 func (s *Server) serveInSession(stream *serverStream, method string, desc grpc.StreamDesc) error {
 	se := stream.caller.session
-	if se == nil || !waitsIndefinitely(method, desc) {
+	if se == nil {
 		return desc.Handler(s, stream)
 	}
 	outer := stream.Context()
-	ctx, cancel := context.WithCancel(outer)
-	defer cancel()
-	defer context.AfterFunc(se.ctx, cancel)()
-	stream.ctx = ctx
+	endsWithSession := waitsIndefinitely(method, desc)
+	if endsWithSession {
+		ctx, cancel := context.WithCancel(outer)
+		defer cancel()
+		defer context.AfterFunc(se.ctx, cancel)()
+		stream.ctx = ctx
+	}
 	err := desc.Handler(s, stream)
-	if err == nil || outer.Err() != nil || se.ctx.Err() == nil && se.validIn(s.node.Policy()) {
+	// An ended session has no role, so admission control denies its large messages. A client does not log in
+	// again after a denial.
+	mayBeCausedByEnd := err != nil && (endsWithSession || errors.Is(err, rpctypes.ErrGRPCPermissionDenied))
+	if !mayBeCausedByEnd || outer.Err() != nil || se.ctx.Err() == nil && se.validIn(s.node.Policy()) {
 		return err
 	}
 	// A node that is replacing its store has no policy. The error for an invalid token would make
