@@ -175,7 +175,9 @@ func (w *world) startLogin() {
 	root.repeat(2*leasePeriod, func() { _ = root.call(root.setPassword) })
 
 	a := w.newActor("password user")
-	cli := a.etcd(loggedIn)
+	// By default, etcd's client sends a call with an invalid token 100 times, although it cannot renew this token.
+	// A large call would then miss its deadline, because a node limits the input rate of a caller without a role.
+	cli := a.etcd(loggedIn, func(cfg *clientv3.Config) { cfg.MaxUnaryRetries = 3 })
 	k := newEtcdWorker(a, cli)
 	service := pb.NewAuthClient(cli.ActiveConnection())
 	k.repeat(leasePeriod/2, func() {
