@@ -41,8 +41,12 @@ func FuzzDecode(f *testing.F) {
 		if again := command.Append(nil, u); !bytes.Equal(again, input) {
 			t.Fatalf("not canonical: %x decodes to %#v, which encodes to %x", input, u, again)
 		}
-		if len(input) > command.Size(u)+1 {
-			t.Fatalf("%d bytes, but size %d", len(input), command.Size(u))
+		counted := input
+		if as, ok := u.(command.UpdateAs); ok {
+			counted = command.Encode(as.Update) // Size excludes the identity of the caller
+		}
+		if len(counted) > command.Size(u)+1 {
+			t.Fatalf("%d bytes, but size %d", len(counted), command.Size(u))
 		}
 		if len(command.Describe(u)) > 64<<10 {
 			t.Fatalf("description of %d bytes", len(command.Describe(u)))
