@@ -130,7 +130,7 @@ func (c *checkpointer) start(now core.Time) {
 	if now < c.due(now) {
 		return
 	}
-	if c.immutable == 0 && now < c.cooldownUntil && !c.storeIsMostlyUnused() {
+	if c.immutable == 0 && now < c.cooldownUntil && len(c.r.admin.shrinks) == 0 && !c.storeIsMostlyUnused() {
 		c.nextSliceAt = c.cooldownUntil
 		return
 	}
@@ -211,10 +211,8 @@ func (c *checkpointer) paceSlices(now core.Time) {
 			c.r.maintenance.scheduleNow(now)
 		}
 		c.r.admin.noteCheckpoint()
-		if c.r.space.low || len(c.r.admin.shrinks) > 0 {
-			c.cooldownUntil = now
-		}
 		if c.r.space.low {
+			c.cooldownUntil = now
 			c.r.sm.Shrink() // free pages inside the store file do not end the rejection of updates
 		}
 		c.r.space.scheduleNow(now) // a checkpoint changes both the required and the free space

@@ -628,3 +628,14 @@ func TestReplica_AShrinkCompletesWhenTheStoreHasNoMoreToDo(t *testing.T) {
 	require.EqualValues(t, 4, b.status(0).Slices, "the checkpoint, and what the store had to move")
 	require.Less(t, b.now.Sub(began), time.Second, "without a rest")
 }
+
+func TestReplica_AShrinkDoesNotWaitForTheCooldownAfterARebuild(t *testing.T) {
+	b := newBench(t, 3)
+	master := b.elect()
+	b.write(master, 0, 3)
+	r := b.nodes[(master+1)%3]
+	r.admin.beginShrinking(b.now, "shrink")
+	r.rebuild(b.now)
+	b.pass(maxCooldown / 10)
+	require.Contains(t, b.responses, "shrink")
+}
