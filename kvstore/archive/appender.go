@@ -48,7 +48,9 @@ type appender struct {
 	conflicts  int
 	checkAt    core.Time // time of the next periodic check
 	requiredAt core.Time // time of the decision to start a timeline
-	read       *logRead  // running read of the log, or nil
+	// missingSegment is the name of the segment that would make the next timeline unnecessary, or "".
+	missingSegment string
+	read           *logRead // running read of the log, or nil
 
 	// claimWanted is true if an Init has arrived since the marker was last claimed.
 	claimWanted bool
@@ -328,7 +330,7 @@ func (a *Archiver) compareSum(entries []core.Entry, gone bool, err error) {
 	found := a.appender.found
 	switch {
 	case gone:
-		a.requireTimeline(found.timeline, gapReason(found.end))
+		a.requireTimelineAfterGap(found)
 	case err != nil:
 		a.failAppender(logError(found.end.Instance, err))
 	case entries[0].Value.Sum() != found.end.Sum:
@@ -340,10 +342,6 @@ func (a *Archiver) compareSum(entries []core.Entry, gone bool, err error) {
 
 func rollbackReason(end Position) string {
 	return fmt.Sprintf("the cluster was rolled back, and the archived %v is not part of its history", end.Point)
-}
-
-func gapReason(end Position) string {
-	return fmt.Sprintf("the nodes' logs no longer reached back to %v", end.Point)
 }
 
 func logError(i core.Instance, err error) error {
@@ -400,7 +398,14 @@ func (a *Archiver) requireTimeline(after int, reason string) {
 	p.found = tail{timeline: after}
 	p.reason = reason
 	p.requiredAt = a.now
+	p.missingSegment = ""
 	p.step = stepBegin
+}
+
+// requireTimelineAfterGap is like requireTimeline, for a tail that no node's log can continue.
+func (a *Archiver) requireTimelineAfterGap(t tail) {
+	a.requireTimeline(t.timeline, fmt.Sprintf("the nodes' logs no longer reached back to %v", t.end.Point))
+	a.appender.missingSegment = SegmentName(t.timeline, t.end.Instance+1)
 }
 
 // beginTimeline starts a timeline at the last applied instance. The segments that follow do not wait for
@@ -433,10 +438,17 @@ func (a *Archiver) writeStart(after Position) {
 	previous := a.appender.found.timeline
 	start := &Start{Genesis: a.view.Genesis, After: after, Reason: a.appender.reason}
 	marker := a.term.marker
+	missing := a.appender.missingSegment
 	var number int
 	run := func(b Bucket) (err error) {
 		if err := checkMarker(b, marker); err != nil {
 			return err
+		}
+		// The last segment of the previous master may have arrived since the end of the archive was read.
+		if missing != "" {
+			if err := checkAbsent(b, missing); err != nil {
+				return err
+			}
 		}
 		number, err = createTimeline(b, previous, start)
 		return err
@@ -483,7 +495,7 @@ func (a *Archiver) readSegment(through core.Instance) {
 		complete := from+core.Instance(len(entries)) > through
 		switch {
 		case gone && len(p.values) == 0:
-			a.requireTimeline(p.tail.timeline, gapReason(p.tail.end))
+			a.requireTimelineAfterGap(p.tail)
 		case len(p.values) == 0:
 			a.failAppender(logError(from, err))
 		case complete:

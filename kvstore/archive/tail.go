@@ -130,6 +130,15 @@ func (t *tail) checkPresent(b Bucket) error {
 	return err
 }
 
+// checkAbsent returns an error that wraps ErrExists if the named object exists.
+func checkAbsent(b Bucket, name string) error {
+	found, err := exists(b, name)
+	if found {
+		return fmt.Errorf("%s: %w", name, ErrExists)
+	}
+	return err
+}
+
 func exists(b Bucket, name string) (bool, error) {
 	from, err := b.Open(name)
 	if errors.Is(err, ErrNotFound) {
@@ -220,12 +229,8 @@ func createTimeline(b Bucket, after int, start *Start) (int, error) {
 		if remains == 0 {
 			return number, Put(b, TimelineName(number), start.Encode())
 		}
-		started, err := exists(b, TimelineName(number))
-		if err != nil {
+		if err := checkAbsent(b, TimelineName(number)); err != nil {
 			return 0, err
-		}
-		if started {
-			return 0, fmt.Errorf("%s: %w", TimelineName(number), ErrExists)
 		}
 	}
 }
