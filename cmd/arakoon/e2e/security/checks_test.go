@@ -196,12 +196,13 @@ func samplePeakUsage(ctx context.Context, cluster *localcluster.Cluster) (stop f
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		for harness.Sleep(ctx, 50*time.Millisecond) == nil {
-			for _, name := range cluster.Names() {
+			// The configuration is read once per sample, because some attacks remove a node from it.
+			for _, node := range cluster.Config().Nodes {
 				// Errors are expected, because nodes are killed and files are deleted.
-				if _, memory, err := localcluster.Memory(cluster.PID(name)); err == nil {
+				if _, memory, err := localcluster.Memory(cluster.PID(node.Name)); err == nil {
 					peak.memory = max(peak.memory, memory)
 				}
-				if disk, err := localcluster.DiskUse(cluster.Config().Node(name).Home, "*"); err == nil {
+				if disk, err := localcluster.DiskUse(node.Home, "*"); err == nil {
 					peak.disk = max(peak.disk, disk)
 				}
 			}
