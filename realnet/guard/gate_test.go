@@ -137,6 +137,20 @@ func TestRead_AShortScanPassesEndlessScansOfTheSameConnection(t *testing.T) {
 	requireNothingHeld(t, g)
 }
 
+func TestRead_OneHugeStepTakesNoTurnOfTheShortScans(t *testing.T) {
+	for name, step := range map[string]func(*Meter, int64) bool{"Work": (*Meter).Work, "Expect": (*Meter).Expect} {
+		t.Run(name, func(t *testing.T) {
+			g, _ := newTestGate()
+			_, err := openAs(g, "a").Read(t.Context(), 0, func(m *Meter) {
+				require.True(t, step(m, admission.ShortScanWork+1))
+				require.Equal(t, admission.LongScans, m.needs)
+			})
+			require.NoError(t, err)
+			requireNothingHeld(t, g)
+		})
+	}
+}
+
 func TestClaim_ItsPartsStayInItsPoolAndAreReleasedSeparately(t *testing.T) {
 	g, _ := newTestGate()
 	all := g.MaxClaim(admission.Responses)

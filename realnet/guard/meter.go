@@ -171,12 +171,10 @@ func (m *Meter) TryHold(n int64) bool {
 // their turn.
 func (m *Meter) Work(n int64) bool {
 	m.work += n
-	switch {
-	case m.err != nil || m.work <= admission.FreeWork:
-	case m.needs == 0:
-		m.err = m.beginScan(admission.ShortScans)
-	case m.needs == admission.ShortScans && m.work > admission.ShortScanWork:
-		m.err = m.beginScan(admission.LongScans)
+	switch kind := scanKind(m.work); {
+	case m.err != nil:
+	case kind > m.needs:
+		m.err = m.beginScan(kind)
 	case m.work-m.charged >= admission.Quantum:
 		m.err = m.yield()
 	}
@@ -187,10 +185,23 @@ func (m *Meter) Work(n int64) bool {
 // value. It makes the read wait for its turn first, but charges nothing. It returns false if the
 // attempt must stop.
 func (m *Meter) Expect(n int64) bool {
-	if m.err == nil && m.needs == 0 && m.work+n > admission.FreeWork {
-		m.err = m.beginScan(admission.ShortScans)
+	if kind := scanKind(m.work + n); m.err == nil && kind > m.needs {
+		m.err = m.beginScan(kind)
 	}
 	return m.err == nil
+}
+
+// scanKind returns the value of Meter.needs for a read with the given work. The values ascend with the work. A single
+// large step makes a scan long, because reads of huge values would otherwise take all turns of the short scans.
+func scanKind(work int64) admission.Resource {
+	switch {
+	case work > admission.ShortScanWork:
+		return admission.LongScans
+	case work > admission.FreeWork:
+		return admission.ShortScans
+	default:
+		return 0
+	}
 }
 
 // beginScan turns the read into a scan of the given kind, or returns errNeedsTurn.
