@@ -6,10 +6,12 @@ import (
 	"runtime/debug"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
+	dto "github.com/prometheus/client_model/go"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
@@ -24,13 +26,22 @@ type collector struct {
 	s        *Server
 	registry *prometheus.Registry
 	started  time.Time
-	version  [3]string // release version, VCS commit and Go version
+	version  [3]string  // release version, VCS commit and Go version
+	scraping sync.Mutex // held by Gather
 }
 
 func newCollector(s *Server) *collector {
 	m := &collector{s: s, registry: prometheus.NewRegistry(), started: time.Now(), version: buildLabels(s.cfg.Release)}
 	m.registry.MustRegister(m, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return m
+}
+
+// Gather implements prometheus.Gatherer. Scrapes take turns, because each keeps several goroutines busy, and those
+// of all connections together would starve the event loop.
+func (m *collector) Gather() ([]*dto.MetricFamily, error) {
+	m.scraping.Lock()
+	defer m.scraping.Unlock()
+	return m.registry.Gather()
 }
 
 // buildLabels returns the label values of the arakoon_build_info metric.

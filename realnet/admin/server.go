@@ -89,7 +89,7 @@ type Server struct {
 // clients but does not start or close them.
 func New(cfg Config, backend Backend, peers *peer.Transport, clients *native.Server) *Server {
 	s := &Server{cfg: cfg, backend: backend, peers: peers, clients: clients, started: time.Now()}
-	s.metrics = sync.OnceValue(func() http.Handler { return promhttp.HandlerFor(newCollector(s).registry, promhttp.HandlerOpts{}) })
+	s.metrics = sync.OnceValue(func() http.Handler { return promhttp.HandlerFor(newCollector(s), promhttp.HandlerOpts{}) })
 	return s
 }
 

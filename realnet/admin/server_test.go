@@ -8,9 +8,12 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
@@ -85,6 +88,35 @@ func begin(t *testing.T, s *Server, text string) net.Conn {
 	_, err = io.WriteString(conn, text)
 	require.NoError(t, err)
 	return conn
+}
+
+// slowFollower is a follower that notices overlapping calls of Vitals.
+type slowFollower struct {
+	follower
+	calls      atomic.Int32
+	overlapped atomic.Bool
+}
+
+func (f *slowFollower) Vitals() Vitals {
+	if f.calls.Add(1) > 1 {
+		f.overlapped.Store(true)
+	}
+	defer f.calls.Add(-1)
+	time.Sleep(10 * time.Millisecond)
+	return f.follower.Vitals()
+}
+
+// Limit: Concurrent scrapes of the metrics
+func TestAdmin_ScrapesTakeTurns(t *testing.T) {
+	backend := &slowFollower{}
+	started := adminOf(t)
+	s := New(started.cfg, backend, started.peers, started.clients) // without Start, only scrapes call the backend
+	var scrapes sync.WaitGroup
+	for range 8 {
+		scrapes.Go(func() { assert.HTTPSuccess(t, s.Metrics().ServeHTTP, http.MethodGet, "/metrics", nil) })
+	}
+	scrapes.Wait()
+	require.False(t, backend.overlapped.Load(), "two scrapes ran at the same time")
 }
 
 // Limit: Connections to the admin port

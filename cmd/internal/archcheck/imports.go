@@ -159,6 +159,7 @@ var thirdParty = []struct{ dir, module, reason string }{
 	{"model", "github.com/anishathalye/porcupine", "linearizability checking"},
 	{"realnet", "golang.org/x/sys", "system calls that the standard library lacks"},
 	{"realnet/admin", "github.com/prometheus/client_golang", "the Prometheus metrics endpoint"},
+	{"realnet/admin", "github.com/prometheus/client_model", "the types in the interfaces of that library"},
 	{"realnet/bucket", "github.com/minio/minio-go", "the S3 client of continuous backup"},
 	{"realnet", "golang.org/x/sync/singleflight", "deduplication of concurrent requests for the same page"},
 	{"realnet/etcdsnapshot", "go.etcd.io/etcd/api/v3/mvccpb", "the message for the keys in etcd's snapshots"},
