@@ -64,6 +64,10 @@ func appendTrailer(dst []byte, e *Envelope) []byte {
 	switch m := e.Msg.(type) {
 	case *ReadIndex:
 		dst = appendBallot(dst, m.Promised)
+	case *Query:
+		if e.Version >= QueryPromiseSince {
+			dst = appendBallot(dst, m.Promised)
+		}
 	case *Renew, *ReportReply:
 		dst = appendUint64(dst, uint64(e.Applied))
 	case *HeartbeatReply:
@@ -83,6 +87,10 @@ func (d *decoder) trailer(e *Envelope) {
 	switch m := e.Msg.(type) {
 	case *ReadIndex:
 		m.Promised = d.ballot()
+	case *Query:
+		if e.Version >= QueryPromiseSince {
+			m.Promised = d.ballot()
+		}
 	case *Renew, *ReportReply:
 		e.Applied = d.instance()
 	case *HeartbeatReply:

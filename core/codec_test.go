@@ -42,7 +42,8 @@ func samples() []Message {
 		&SpaceReport{1}, &DiscardRequest{Ticket{1, 2}, 3}, &IntactQuery{Ticket{1, 2}, 3}, &IntactReply{Ticket{1, 2}}, &DiscardPermit{Ticket{1, 2}, 3, 4, 5},
 		&LogHold{1}, &LogRead{Ticket{1, 2}, 3, 4, 5}, &LogReadReply{Ticket{1, 2}, entries},
 		&Confirm{b1, 2, 3}, &Confirmed{b1, 2, 3}, &ReadIndex{Origin: 1, Number: 2}, &ReadIndexReply{1, 2, 3},
-		&Query{1, []QueryItem{{2, []byte("query")}, {3, []byte("q")}}}, &QueryReply{1, []QueryItem{{2, []byte("result")}}}}
+		&Query{Origin: 1, Items: []QueryItem{{2, []byte("query")}, {3, []byte("q")}}},
+		&QueryReply{1, []QueryItem{{2, []byte("result")}}}}
 }
 
 // enveloped wraps msg in an envelope in which all fields that its kind can carry are set.
@@ -76,7 +77,7 @@ func TestEnvelope_EveryKindRoundTrips(t *testing.T) {
 	}
 }
 
-func TestEnvelope_TheTrailerIsOmittedForThePreviousRelease(t *testing.T) {
+func TestEnvelope_TheTrailerIsOmittedInVersion6(t *testing.T) {
 	forward := func(d Demand) Message { return &Forward{Updates: [][]byte{{1}}, Demands: []Demand{d}} }
 	for _, test := range []struct{ full, old Envelope }{
 		{Envelope{Msg: &Renew{}, Applied: 5}, Envelope{Msg: &Renew{}}},
@@ -90,6 +91,16 @@ func TestEnvelope_TheTrailerIsOmittedForThePreviousRelease(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, test.full, got)
 	}
+}
+
+func TestEnvelope_ThePromiseOfAQueryIsOmittedInVersion7(t *testing.T) {
+	env := Envelope{Version: 7, Msg: &Query{Promised: b1}}
+	require.Equal(t, AppendEnvelope(nil, &Envelope{Version: 7, Msg: &QueryReply{}})[2:], AppendEnvelope(nil, &env)[2:],
+		"in version 7, a query has the same fields as its response")
+	env.Version = 8
+	got, err := DecodeEnvelope(AppendEnvelope(nil, &env))
+	require.NoError(t, err)
+	require.Equal(t, env, got)
 }
 
 func TestEnvelope_ForwardingMessagesAreBounded(t *testing.T) {

@@ -67,10 +67,12 @@ type (
 		Commit         Instance
 	}
 
-	// Query carries queries for the master's LeaderTasks.
+	// Query carries queries for the master's LeaderTasks. Promised is like ReadIndex.Promised, and
+	// confirms only the Items of this message. It is zero before QueryPromiseSince.
 	Query struct {
-		Origin uint64
-		Items  []QueryItem
+		Origin   uint64
+		Items    []QueryItem
+		Promised Ballot
 	}
 	// QueryReply carries the results of queries, in any order.
 	QueryReply struct {
@@ -78,6 +80,9 @@ type (
 		Items  []QueryItem
 	}
 )
+
+// QueryPromiseSince is the protocol version that introduced Query.Promised.
+const QueryPromiseSince = 8
 
 // QueryItem is a query or its result, with the number that the origin gave to the query.
 type QueryItem struct {
@@ -122,6 +127,9 @@ func (n *Node) onForwardRequest(env *Envelope) {
 		if !n.maySend(env) { // only the promise of a current voter confirms anything
 			env.Msg = &ReadIndex{Origin: m.Origin, Number: m.Number}
 		}
+	}
+	if m, queries := env.Msg.(*Query); queries && !n.maySend(env) {
+		env.Msg = &Query{Origin: m.Origin, Items: m.Items}
 	}
 	n.relay(env)
 }

@@ -25,6 +25,19 @@ func TestForwarding_IsRelayedOnlyForThisClusterAndDisk(t *testing.T) {
 	}
 }
 
+func TestForwarding_APromiseFromAnotherEpochIsRemoved(t *testing.T) {
+	s := newSolo(t, Restored{})
+	for _, c := range []struct{ sent, stripped Message }{
+		{&ReadIndex{Number: 1, Promised: b1}, &ReadIndex{Number: 1}},
+		{&Query{Origin: 1, Promised: b1}, &Query{Origin: 1}},
+	} {
+		env := s.from(1, c.sent)
+		require.Equal(t, c.sent, s.step(Deliver{env}).Relay[0].Msg)
+		env.Epoch++
+		require.Equal(t, c.stripped, s.step(Deliver{env}).Relay[0].Msg)
+	}
+}
+
 // requireRelayed checks whether the master relays each kind of request from the given node and disk.
 func (c *cluster) requireRelayed(want bool, name string, disk Incarnation) {
 	c.t.Helper()

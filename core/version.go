@@ -7,7 +7,8 @@ import (
 
 // A single protocol version covers everything on which nodes must agree: the messages, the meaning
 // of log entries, and the formats of logs, store files and snapshots. A binary supports its own
-// version and that of the previous release, which allows rolling upgrades.
+// version and that of the previous release, which allows rolling upgrades. It also reads the files of
+// every version since OldestVersion.
 //
 // A connection uses the lower of the versions that its two ends support. The log uses the cluster
 // version, which rises only after the master has seen that every node supports a higher version and
@@ -19,17 +20,19 @@ import (
 // Envelope.EncodableIn and command.NeedsVersion. The uses of confirmSince are an example.
 //
 //	6  Release 0.2.0. Lower versions were never published.
-//	7  A quorum confirms reads (see confirm.go).
+//	7  Release 0.3.0. A quorum confirms reads (see confirm.go).
 //	   Lease IDs differ between clusters (see kvstore/revisions.go), and a barrier can record the version.
 //	   Forwarded updates carry deadlines, and followers report their lag (see appendTrailer).
 //	   An etcd transaction can have more than 128 operations (see mvcc.NeedsVersion).
 //	   Certificates can be revoked, login tokens expire, and users have shares of tables (see kvstore/auth).
 //	   A handshake announces all ports and the etcd URLs of a node (see realnet/address).
+//	8  A query carries the promise of its origin (see Query).
+//	   An update can name the password with which its user has logged in (see command.UpdateAs).
 const (
 	// OldestVersion is the lowest protocol version that this binary supports.
 	OldestVersion byte = 6
 	// Version is the highest protocol version that this binary supports.
-	Version byte = 7
+	Version byte = 8
 )
 
 // ErrOldCluster is returned for the log of a cluster that was created before OldestVersion, even if

@@ -137,8 +137,8 @@ func (s *Store) executeUpdate(encoded []byte) outcome {
 		// compared across nodes, and the text may differ between versions.
 		return outcome{Result: command.Failed(command.CodeUnknownFailure, command.UnknownFailureText)}
 	}
-	if as, signed := u.(command.UpdateAs); signed && s.Policy().Revokes(as.User, as.Certificate) {
-		return policyOutcome(command.Errorf(command.CodeDenied, "the certificate of %s has been revoked", as.User))
+	if err := checkCredential(s.Policy(), u); err != nil {
+		return policyOutcome(err)
 	}
 	return s.executeAs(command.Caller(u))
 }

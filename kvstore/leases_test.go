@@ -97,6 +97,51 @@ func TestLease_LastsWhileKeptAliveAndEndsWithItsKeys(t *testing.T) {
 	require.Equal(t, mvcc.MaxTTL*time.Second, c.consult(lessor.Query{ID: 2, KeepAlive: true}).Remaining)
 }
 
+func TestLease_TheFirstKeepAliveIsAsFastAsAnUpdateAndLaterOnesTakeOneRound(t *testing.T) {
+	c := newMVCCCluster(t, lessor.Retention{})
+	master := c.master()
+	for k, n := range c.nodes {
+		id := int64(1 + k)
+		c.revise(mvcc.Grant{ID: id, TTL: 60})
+		rounds := func() int {
+			c.pass(10 * iterationLength)
+			start := c.now.Add(iterationLength) // the next iteration sends the first message
+			require.NoError(t, c.await(n.ask(lessor.Query{ID: id, KeepAlive: true})).Err)
+			return int(c.now.Sub(start) / (2 * iterationLength))
+		}
+		if n == master {
+			require.Equal(t, 1, rounds(), "the first keep-alive at the master")
+		} else {
+			require.Equal(t, 2, rounds(), "the first keep-alive at a follower")
+		}
+		require.Equal(t, 1, rounds(), "a later keep-alive")
+	}
+}
+
+// A message takes 20 ms, so this is a rate of more than 16,000 first keep-alives per second.
+func TestLease_FiveThousandAreRenewedInAFewRounds(t *testing.T) {
+	const leases = 5000
+	c := newMVCCCluster(t, lessor.Retention{})
+	master := c.master()
+	for id := range int64(leases) {
+		master.Submit(replica.Request{Update: command.Encode(envelope(mvcc.Grant{ID: 1 + id, TTL: 60})), Tag: id})
+	}
+	for id := range int64(leases) {
+		require.NoError(t, c.await(id).Err)
+	}
+	for _, n := range c.nodes {
+		start := c.now
+		var tags []any
+		for id := range int64(leases) {
+			tags = append(tags, n.ask(lessor.Query{ID: 1 + id, KeepAlive: true}))
+		}
+		for _, tag := range tags {
+			require.True(t, lessor.DecodeStatus(c.await(tag).Result.([]byte)).Found)
+		}
+		require.LessOrEqual(t, c.now.Sub(start), 15*iterationLength)
+	}
+}
+
 func TestLease_GetsItsFullTTLAtANewMasterOnlyIfItWasRenewed(t *testing.T) {
 	c := newMVCCCluster(t, lessor.Retention{})
 	c.revise(mvcc.Grant{ID: 1, TTL: 10})

@@ -28,7 +28,7 @@ func (v *View) Policy() *auth.Policy { return v.policy }
 func PolicyAfter(policy *auth.Policy, t core.Transition) *auth.Policy {
 	for _, encoded := range t.Updates {
 		u, err := command.Decode(encoded)
-		if err != nil {
+		if err != nil || checkCredential(policy, u) != nil {
 			continue
 		}
 		caller, u := command.Caller(u)
@@ -63,6 +63,20 @@ func (c *fingerprintCache) of(policy *auth.Policy) uint64 {
 		c.last.Store(f)
 	}
 	return f.sum
+}
+
+// checkCredential returns an error with CodeDenied if u names a certificate or a password that policy no
+// longer accepts.
+func checkCredential(policy *auth.Policy, u command.Update) error {
+	as, signed := u.(command.UpdateAs)
+	switch {
+	case signed && policy.Revokes(as.User, as.Certificate):
+		return command.Errorf(command.CodeDenied, "the certificate of %s has been revoked", as.User)
+	case as.Password != "" && as.Password != policy.PasswordHash(as.User).Fingerprint():
+		return command.Errorf(command.CodeDenied, "the password of %s has changed since the login", as.User)
+	default:
+		return nil
+	}
 }
 
 // executeAs executes u if the policy allows caller to do so. Authorization happens here, in log

@@ -191,3 +191,28 @@ func TestUsers_AnUpdateOfARevokedCertificateIsDeniedInLogOrder(t *testing.T) {
 	require.Equal(t, command.CodeDenied, write(oldKey))
 	require.Zero(t, write(newKey))
 }
+
+func TestUsers_AnUpdateOfARevokedLoginIsDeniedInLogOrder(t *testing.T) {
+	samePassword := command.HashPassword("secret", [command.SaltBytes]byte{1}, command.MinPasswordIterations)
+	sameSalt := command.HashPassword("other", [command.SaltBytes]byte{}, command.MinPasswordIterations)
+	grant := command.GrantRole{User: "alice", Grant: command.Grant{Role: command.RoleWrite, Prefix: "a"}}
+	for name, revocation := range map[string][]command.Update{
+		"the same password":    {command.SetPassword{User: "alice", Hash: samePassword[:]}},
+		"the same salt":        {command.SetPassword{User: "alice", Hash: sameSalt[:]}},
+		"no password":          {command.SetPassword{User: "alice"}},
+		"the user added again": {command.RemoveUser{Name: "alice"}, command.AddUser{Name: "alice"}, grant},
+	} {
+		s := New(Options{})
+		addUsers(t, s)
+		require.Zero(t, applyAs(s, "root", command.SetPassword{User: "alice", Hash: passwordHash[:]}))
+		signed := func(u command.Update) [][]byte {
+			return [][]byte{command.Encode(command.UpdateAs{User: "alice", Update: u, Password: passwordHash.Fingerprint()})}
+		}
+		write := func() command.Code { return ResultOf(applyValue(s, core.EncodeBatch(signed(set("a", "2"))))[0]).Code }
+		require.Zero(t, write(), name)
+		require.Zero(t, applyAs(s, "root", revocation...), name)
+		require.Equal(t, command.CodeDenied, write(), name)
+		change := core.Transition{Updates: signed(command.SetPassword{User: "alice", Hash: passwordHash[:]})}
+		require.Same(t, s.Policy(), PolicyAfter(s.Policy(), change), name)
+	}
+}

@@ -10,8 +10,13 @@ type leaderTasks struct {
 	leading    bool             // true if this node held the read lease at the last check
 	ballot     core.Ballot      // ballot in which the read lease was last acquired
 	proposalID core.RequestID   // ID of the last proposal made by the state machine's timers
-	queries    []receivedQuery  // pending queries from all nodes, oldest first
-	held       map[queryID]bool // the IDs of the pending queries
+	held       map[queryID]bool // the IDs of the queries in unconfirmed and in queries
+	// unconfirmed holds the queries that wait for the voters, oldest first. The first previewed of them
+	// have been evaluated.
+	unconfirmed []receivedQuery
+	previewed   int
+	// queries holds the confirmed queries that have no result yet, in the order of their confirmation.
+	queries []receivedQuery
 	// asked is the number of queries at the front of the queue that have already been evaluated
 	// against the current state.
 	asked int
@@ -80,7 +85,7 @@ func (d *leaderTasks) tick(now core.Time) {
 	if d.leading {
 		d.LimitHistory(d.r.node.HistoryLimit())
 	}
-	if len(d.queries) > 0 {
+	if len(d.held) > 0 {
 		d.serveQueries(now)
 	}
 	d.propose(now)

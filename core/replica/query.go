@@ -73,6 +73,9 @@ func (q *queries) tick(now core.Time) {
 		q.retryAt = now.Add(q.r.retryInterval())
 	}
 	m := &core.Query{Origin: q.r.cfg.Core.ProcessID}
+	if version, _ := q.r.node.Version(); version >= core.QueryPromiseSince {
+		m.Promised = q.r.node.CountedPromise()
+	}
 	for ; q.sent < min(len(q.pending), core.MaxQueries); q.sent++ {
 		m.Items = append(m.Items, q.pending[q.sent].QueryItem)
 	}
@@ -130,15 +133,23 @@ func (q *queries) onQueryReply(m *core.QueryReply) {
 		return
 	}
 	sent := q.pending[:q.sent]
+	end := 0 // position after the last answered query
 	for _, item := range m.Items {
 		k, found := slices.BinarySearchFunc(sent, item.Number, func(p query, number uint64) int { return cmp.Compare(p.Number, number) })
 		if found && !sent[k].answered {
 			sent[k].answered = true
-			q.sent--
+			end = max(end, k+1)
 			q.r.respond(Response{Tag: sent[k].tag, Result: item.Bytes})
 		}
 	}
-	q.pending = slices.DeleteFunc(q.pending, func(p query) bool { return p.answered })
+	// Results arrive mostly in order. Closing the gaps from the front keeps the cost of a response
+	// independent of the number of later queries.
+	waiting := slices.DeleteFunc(q.pending[:end], func(p query) bool { return p.answered })
+	answered := end - len(waiting)
+	copy(q.pending[answered:], waiting)
+	clear(q.pending[:answered])
+	q.pending = q.pending[answered:]
+	q.sent -= answered
 }
 
 // receivedQuery is a query on the master. It waits until the node holds the lease and is confirmed as
@@ -158,15 +169,57 @@ type queryID struct {
 
 // onQuery queues the queries that the master does not hold already. Queries that exceed the limit
 // are dropped, and their origin repeats them.
+//
+// If the origin and this node form a quorum, the origin's promise confirms the queries. The origin read
+// its promise after every query in the message had arrived there, and this node is still the master of that
+// ballot. No higher ballot had therefore been elected when the clients sent the queries. A later master
+// takes over after that time, and then gives every renewed lease its full TTL.
+//
+// This also holds for a message that was delayed or repeated, because each message carries the promise
+// from the time of its own creation. The promise does not count for the queries of other messages, which
+// may have arrived after the origin promised a higher ballot. A repeated query that this node already holds
+// keeps its place, and the confirmation that it has or waits for.
 func (d *leaderTasks) onQuery(now core.Time, from origin, m *core.Query) {
+	request := indexRequest{from: from, promised: m.Promised, awaits: d.r.indexReads.asked + 1}
+	confirmed := now < d.r.node.LeaseEnd() && d.r.indexReads.confirmed(&request)
 	for _, item := range m.Items {
 		id := queryID{from: from, number: item.Number}
-		if !d.held[id] && len(d.queries) < d.r.cfg.Limits.Reads {
-			d.held[id] = true
-			d.queries = append(d.queries, receivedQuery{queryID: id, bytes: item.Bytes, since: now,
-				index: d.r.sessions.acknowledgedElsewhere(), awaits: d.r.indexReads.awaitVoters()})
+		if d.held[id] || len(d.held) >= d.r.cfg.Limits.Reads {
+			continue
+		}
+		d.held[id] = true
+		q := receivedQuery{queryID: id, bytes: item.Bytes, since: now, index: d.r.sessions.acknowledgedElsewhere()}
+		if confirmed {
+			d.queries = append(d.queries, q)
+		} else {
+			q.awaits = d.r.indexReads.awaitVoters()
+			d.unconfirmed = append(d.unconfirmed, q)
 		}
 	}
+}
+
+// confirmQueries moves the queries that the voters have confirmed to d.queries. Without a confirmation, a
+// deposed master would promise a lease holder time that the new master does not grant.
+//
+// It evaluates the other queries once and discards the results. The first keep-alive of a lease thus
+// proposes its update while it waits for the voters. That is safe on a deposed master, because nothing is
+// acknowledged, and a keep-alive can only delay the end of a lease.
+func (d *leaderTasks) confirmQueries(now core.Time) {
+	confirmed := 0
+	for confirmed < len(d.unconfirmed) && d.r.node.Confirmed(d.unconfirmed[confirmed].awaits, 0) {
+		confirmed++
+	}
+	for _, q := range d.unconfirmed[max(confirmed, d.previewed):] {
+		d.Query(now, q.bytes)
+	}
+	d.queries = append(d.queries, d.unconfirmed[:confirmed]...)
+	d.unconfirmed = slices.Delete(d.unconfirmed, 0, confirmed)
+	d.previewed = len(d.unconfirmed)
+}
+
+// overdue reports whether the first query of a queue has timed out.
+func (d *leaderTasks) overdue(now core.Time, queue []receivedQuery) bool {
+	return len(queue) > 0 && now >= queue[0].since.Add(d.r.requestTimeout())
 }
 
 // serveQueries evaluates the queries that the master has not yet evaluated in its current state.
@@ -174,7 +227,9 @@ func (d *leaderTasks) onQuery(now core.Time, from origin, m *core.Query) {
 // A query is evaluated even if its result cannot be used yet. A keep-alive thus extends its lease
 // while the master is behind with applying.
 func (d *leaderTasks) serveQueries(now core.Time) {
-	if !d.r.Leads() || now >= d.queries[0].since.Add(d.r.requestTimeout()) {
+	if !d.r.Leads() || d.overdue(now, d.unconfirmed) || d.overdue(now, d.queries) {
+		d.unconfirmed = nil
+		d.previewed = 0
 		d.queries = nil
 		d.asked = 0
 		clear(d.held)
@@ -182,14 +237,10 @@ func (d *leaderTasks) serveQueries(now core.Time) {
 	if !d.leading {
 		return
 	}
-	// A deposed master would otherwise promise a lease holder time that the new master does not grant.
-	confirmed := d.asked
-	for confirmed < len(d.queries) && d.r.node.Confirmed(d.queries[confirmed].awaits, 0) {
-		confirmed++
-	}
+	d.confirmQueries(now)
 	var to origin
 	var items []core.QueryItem
-	waiting := slices.DeleteFunc(d.queries[d.asked:confirmed], func(q receivedQuery) bool {
+	waiting := slices.DeleteFunc(d.queries[d.asked:], func(q receivedQuery) bool {
 		result, dependsOn, ready := d.Query(now, q.bytes)
 		if !ready || d.r.applier.applied < min(q.index, dependsOn) {
 			return false
@@ -205,7 +256,7 @@ func (d *leaderTasks) serveQueries(now core.Time) {
 	})
 	d.sendQueryResults(now, to, items)
 	d.asked += len(waiting)
-	d.queries = slices.Delete(d.queries, d.asked, confirmed)
+	d.queries = d.queries[:d.asked]
 }
 
 func (d *leaderTasks) sendQueryResults(now core.Time, to origin, items []core.QueryItem) {

@@ -37,7 +37,8 @@ func TestConfirm_APausedMasterServesNothingThatClaimsToBeCurrent(t *testing.T) {
 		b.nodes[m].ReadAnywhere("at the master")
 		b.nodes[follower].ReadAnywhere("at a follower")
 		b.nodes[m].QueryLeader([]byte("q"), "query")
-		tags := []string{"read", "at the master", "at a follower", "query"}
+		b.nodes[follower].QueryLeader([]byte("q"), "query at a follower")
+		tags := []string{"read", "at the master", "at a follower", "query", "query at a follower"}
 		b.pass(100 * time.Millisecond)
 		require.Equal(t, m, b.master())
 		for _, tag := range tags {
@@ -83,13 +84,52 @@ func TestConfirm_ARequestCountsOnlyWithTheMastersBallot(t *testing.T) {
 		m := b.elect()
 		b.pass(time.Second)
 		b.drops = func(env core.Envelope) bool {
-			if request, ok := env.Msg.(*core.ReadIndex); ok {
+			switch request := env.Msg.(type) {
+			case *core.ReadIndex:
+				change(&request.Promised)
+			case *core.Query:
 				change(&request.Promised)
 			}
 			return env.Msg.Kind() == core.KindConfirmed
 		}
 		b.nodes[(m+1)%3].ReadAnywhere("read")
+		b.nodes[(m+1)%3].QueryLeader(nil, "query")
 		b.pass(100 * time.Millisecond)
 		require.False(t, b.responded("read"), name)
+		require.False(t, b.responded("query"), name)
 	}
+}
+
+func TestConfirm_AFollowerOfThreeConfirmsItsOwnQueriesFromVersion8(t *testing.T) {
+	for version, rounds := range map[byte]int{7: 2, 8: 1} {
+		b := newBench(t, 3, func(b *bench) { b.configure = func(_ int, c *Config) { c.Core.MaxVersion = version } })
+		m := b.elect()
+		b.pass(time.Second)
+		b.nodes[(m+1)%3].QueryLeader(nil, "query")
+		b.iterate()
+		sentAt := b.now
+		query := b.inMail(core.KindQuery)[0].Msg.(*core.Query)
+		require.Equal(t, version < 8, query.Promised.IsZero())
+		require.NoError(t, b.await("query").Err)
+		// A message takes 1 ms.
+		require.Equal(t, time.Duration(2*rounds)*time.Millisecond, b.now.Sub(sentAt), "version %d", version)
+	}
+}
+
+// The promise of a follower neither confirms the queries of other nodes nor waits behind them.
+func TestConfirm_APromiseCountsOnlyForTheQueriesInItsMessage(t *testing.T) {
+	b := newBench(t, 3)
+	m := b.elect()
+	b.pass(time.Second)
+	b.drops = func(env core.Envelope) bool { return env.Msg.Kind() == core.KindConfirmed }
+	b.nodes[m].QueryLeader(nil, "earlier")
+	b.iterate()
+	b.nodes[(m+1)%3].QueryLeader(nil, "at a follower")
+	require.NoError(t, b.await("at a follower").Err)
+	b.nodes[m].QueryLeader(nil, "later")
+	b.pass(100 * time.Millisecond)
+	require.False(t, b.responded("earlier") || b.responded("later"))
+	b.drops = nil
+	require.NoError(t, b.await("earlier").Err)
+	require.NoError(t, b.await("later").Err)
 }

@@ -9,6 +9,10 @@ type (
 		// Certificate is the certificate that identified User, if any. The update is denied if that has been
 		// revoked by the time it is applied, which a lagging node cannot know when it forwards the update.
 		Certificate Certificate
+		// Password is the PasswordHash.Fingerprint of the password with which User has logged in, if any. The
+		// update is denied unless User still has that password when it is applied. An update has either a
+		// Certificate or a Password.
+		Password Fingerprints
 	}
 
 	// QueryAs wraps a query with the name of the authenticated user that sent it, like UpdateAs.
@@ -18,11 +22,15 @@ type (
 	}
 )
 
+// PasswordSince is the first protocol version with UpdateAs.Password.
+const PasswordSince = 8
+
 func (UpdateAs) isUpdate() {}
 func (QueryAs) isQuery()   {}
 
 // maxCallerBytes is the maximum number of bytes that UpdateAs adds to an encoded update: the kind,
 // the name length and the name. A certificate, with a chain of up to ten, adds at most maxCertificateBytes.
+// A password adds less than that.
 const (
 	maxCallerBytes      = 1 + 4 + MaxUserNameBytes
 	maxCertificateBytes = 1 + 2*4 + (1+10)*FingerprintBytes
@@ -64,7 +72,11 @@ func QueryCaller(q Query) (user string, bare Query) {
 // differently, and its state would diverge.
 // The request in an MVCCUpdate is opaque here, and mvcc.NeedsVersion covers it.
 func NeedsVersion(u Update) byte {
-	if as, ok := u.(UpdateAs); ok && as.Certificate.Key != "" {
+	as, _ := u.(UpdateAs)
+	if as.Password != "" {
+		return PasswordSince
+	}
+	if as.Certificate.Key != "" {
 		return AuthenticatedSince
 	}
 	switch _, bare := Caller(u); bare.(type) {

@@ -9,7 +9,7 @@ import (
 // encodingVersion is the first byte of every encoded update. Numbers are little-endian. The
 // encoding is canonical: for any input that Decode accepts, Append reproduces the same bytes.
 //
-//	encoding := version u8 (1), [33 u8 (UpdateAs), name, [47 u8, certificate,]] update or change
+//	encoding := version u8 (1), [33 u8 (UpdateAs), name, [47 u8, certificate,] [48 u8, password,]] update or change
 //	change   := kind u8, then
 //	 34 AddUser       name               37 RevokeRole    name, grant
 //	 35 RemoveUser    name               38 SetToken      name, hash
@@ -30,6 +30,7 @@ import (
 //	  8 Assert        key, value?
 //	key, value, prefix, name, hash, fingerprints, ballot, request := length u32, bytes
 //	certificate := fingerprints (of the key), fingerprints (of the issuers)
+//	password := fingerprints (exactly one)
 //	grant := role u8, prefix
 //	x? := 0 u8 | 1 u8, length u32, bytes
 //
@@ -65,6 +66,7 @@ const (
 	kindSetCertificates = 45
 	kindAuthenticated   = 46
 	kindCertificate     = 47
+	kindPassword        = 48
 )
 
 // loggedSteps is the maximum number of sequence steps that Decode accepts in one update. It exceeds
@@ -78,7 +80,7 @@ var ErrMalformed = errors.New("command: malformed update")
 func Encode(u Update) []byte {
 	size := 2 + Size(u)
 	if as, ok := u.(UpdateAs); ok {
-		size += 1 + 4 + len(as.User) + 1 + 2*4 + len(as.Certificate.Key) + len(as.Certificate.Issuers)
+		size += 1 + 4 + len(as.User) + 1 + 2*4 + len(as.Certificate.Key) + len(as.Certificate.Issuers) + len(as.Password)
 	}
 	return Append(make([]byte, 0, size), u)
 }
@@ -127,6 +129,9 @@ func appendUpdate(dst []byte, u Update) []byte {
 		dst = appendString(append(dst, kindUpdateAs), u.User)
 		if u.Certificate.Key != "" {
 			dst = appendCertificate(append(dst, kindCertificate), u.Certificate)
+		}
+		if u.Password != "" {
+			dst = appendString(append(dst, kindPassword), string(u.Password))
 		}
 		return appendUpdate(dst, u.Update)
 	case UserChange:
@@ -187,6 +192,7 @@ func DecodeUnlessNative(b []byte) Update {
 	if d.skip(encodingVersion) && d.skip(kindUpdateAs) {
 		d.bytes()
 		d.optionalCertificate()
+		d.optionalPassword()
 	}
 	if d.u8() < kindUpdateAs {
 		return nil
@@ -288,7 +294,8 @@ func (d *decoder) count(size int) int {
 
 func (d *decoder) outermost() Update {
 	if d.skip(kindUpdateAs) {
-		return UpdateAs{User: d.string(), Certificate: d.optionalCertificate(), Update: d.userChangeOrUpdate()}
+		return UpdateAs{User: d.string(), Certificate: d.optionalCertificate(), Password: d.optionalPassword(),
+			Update: d.userChangeOrUpdate()}
 	}
 	return d.userChangeOrUpdate()
 }

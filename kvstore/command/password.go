@@ -45,6 +45,21 @@ func HashPassword(password string, salt [SaltBytes]byte, iterations uint32) (h P
 // Iterations returns the number of iterations of PBKDF2 that Derive performs.
 func (h PasswordHash) Iterations() uint32 { return binary.LittleEndian.Uint32(h[:]) }
 
+// Fingerprint identifies h. It changes whenever a password is set, because of the new salt. It is not
+// secret, because a guess of the password cannot be tested without that salt.
+func (h PasswordHash) Fingerprint() Fingerprints { return FingerprintsOf(h[:]) }
+
+func (d *decoder) optionalPassword() Fingerprints {
+	if !d.skip(kindPassword) {
+		return ""
+	}
+	password := d.fingerprints()
+	if len(password) != FingerprintBytes {
+		d.fail("the fingerprint of a password has %d bytes", len(password))
+	}
+	return password
+}
+
 // Derive returns the key of a password under the salt of h. It takes tens of milliseconds.
 func (h PasswordHash) Derive(password string) ClientKey {
 	salted, err := pbkdf2.Key(sha256.New, password, h[4:4+SaltBytes], int(h.Iterations()), sha256.Size)

@@ -121,3 +121,18 @@ func TestCodec_KeepsTheCertificateOfTheCaller(t *testing.T) {
 	_, err := Decode(Encode(Authenticated{UserChange: change}))
 	require.ErrorIs(t, err, ErrMalformed)
 }
+
+func TestCodec_KeepsThePasswordOfTheCaller(t *testing.T) {
+	password := PasswordHash{}.Fingerprint()
+	signed := UpdateAs{User: "a", Update: AddUser{Name: "b"}, Password: password}
+	encoded := Encode(signed)
+	require.Equal(t, "\x01\x21\x01\x00\x00\x00a\x30\x10\x00\x00\x00"+string(password)+"\x22\x01\x00\x00\x00b", string(encoded))
+	decoded, err := Decode(encoded)
+	require.NoError(t, err)
+	require.Equal(t, signed, decoded)
+	require.Equal(t, signed.Update, DecodeUnlessNative(encoded))
+	require.EqualValues(t, 8, NeedsVersion(signed))
+	require.Nil(t, DecodeUnlessNative(Encode(UpdateAs{User: "a", Update: Nop{}, Password: password})))
+	_, err = Decode([]byte("\x01\x21\x01\x00\x00\x00a\x30\x00\x00\x00\x00\x06"))
+	require.ErrorIs(t, err, ErrMalformed, "an empty fingerprint")
+}

@@ -19,9 +19,7 @@ import (
 	health "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/metadata"
 
-	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/admission"
-	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
@@ -230,32 +228,6 @@ func (c *cluster) aNewPasswordEndsTheStreams(node int, conn *grpc.ClientConn, to
 	require.NoError(t, c.root.Admin().RemoveUser(c.ctx, "alice"))
 	_, err = w.Recv()
 	require.ErrorIs(t, err, rpctypes.ErrGRPCInvalidAuthToken)
-}
-
-func TestPasswords_ALaggingFollowerRefusesAnUpdateWithARevokedToken(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3, guard.Limits{})
-	c.addAlice()
-	_, follower := c.roles()
-	port := c.ports[follower]
-	conn := c.dialWithoutCertificate(follower)
-	token, err := logIn(c.ctx, conn, "alice", "secret")
-	require.NoError(t, err)
-
-	paused := make(chan struct{})
-	pause, resume := context.WithCancel(c.ctx)
-	defer resume()
-	require.NoError(t, port.node.CallReplica(func(*replica.Replica, core.Time, any) {
-		close(paused)
-		<-pause.Done()
-	}, nil))
-	<-paused
-	require.NoError(t, c.root.Admin().RemovePassword(c.ctx, "alice"))
-	result := make(chan error, 1)
-	go func() { result <- putAs(c.withToken(token), conn, "a/1") }()
-	nettest.Eventually(t, "the put arrives", func() bool { return port.meters[pb.KV_Put_FullMethodName].started.Load() > 0 })
-	resume()
-	require.ErrorIs(t, <-result, rpctypes.ErrGRPCInvalidAuthToken)
 }
 
 // A client logs in again after the error for an invalid token, but gives up after a denial.

@@ -7,6 +7,8 @@ import (
 	"math"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/core/replica"
@@ -148,30 +150,39 @@ func resultOverhead(request mvcc.Request) int64 {
 
 // authorize checks the caller's permissions before a request is proposed, so that unauthorized
 // clients cannot fill the disks with log entries. It first checks the local view, which may be
-// stale, and confirms a denial with a linearizable read.
-func (s *Server) authorize(ctx context.Context, request mvcc.Request) error {
-	if s.node.Policy().Open() && !s.node.PolicyPending() {
-		return nil
+// stale, and confirms a denial with a linearizable read. It returns the value for command.UpdateAs.Password.
+func (s *Server) authorize(ctx context.Context, request mvcc.Request) (command.Fingerprints, error) {
+	if callerOf(ctx).session == nil && s.node.Policy().Open() && !s.node.PolicyPending() {
+		return "", nil
 	}
-	// Tokens are not checked when an update is applied. With its own copy of the passwords, a follower
-	// would accept a token whose revocation the master has already acknowledged. A node that is
-	// catching up may not know the protocol version yet, and would then omit the certificate from the update.
-	current := callerOf(ctx).session != nil || s.node.PolicyPending()
-	err := s.authorizeInView(ctx, request, !current)
+	// A node that is catching up may not know the protocol version yet, and would then omit the certificate
+	// from the update.
+	current := s.node.PolicyPending()
+	password, err := s.authorizeInView(ctx, request, !current)
 	if err != nil && !current {
 		return s.authorizeInView(ctx, request, false)
 	}
-	return err
+	return password, err
 }
 
-func (s *Server) authorizeInView(ctx context.Context, request mvcc.Request, serializable bool) error {
-	view, err := s.view(ctx, serializable)
+func (s *Server) authorizeInView(ctx context.Context, request mvcc.Request, serializable bool) (password command.Fingerprints, err error) {
+	c := callerOf(ctx)
+	// A lagging follower accepts a token whose revocation the master has already acknowledged. The view must
+	// therefore be current, unless the update names the password, which is then checked in log order.
+	namesPassword := c.session != nil && s.node.Status().Protocol.Version >= command.PasswordSince
+	view, err := s.view(ctx, serializable && (c.session == nil || namesPassword))
 	if err != nil {
-		return err
+		return "", err
 	}
 	defer view.Release()
-	c := callerOf(ctx)
-	return cmp.Or(tlslistener.Describe(c.conn.Conn).CheckRevoked(), view.CheckMVCC(c.user, request))
+	// The view may already hold a newer password than the one with which the caller has logged in.
+	if !c.session.validIn(view.Policy()) {
+		return "", rpctypes.ErrGRPCInvalidAuthToken
+	}
+	if namesPassword {
+		password = view.Policy().PasswordHash(c.user).Fingerprint()
+	}
+	return password, cmp.Or(tlslistener.Describe(c.conn.Conn).CheckRevoked(), view.CheckMVCC(c.user, request))
 }
 
 // update executes a request on behalf of the caller and waits for its result. The caller's name is
@@ -183,7 +194,8 @@ func (s *Server) update(ctx context.Context, request mvcc.Request) (mvcc.Result,
 	if err := s.awaitKeySpace(ctx); err != nil {
 		return mvcc.Result{}, err
 	}
-	if err := s.authorize(ctx, request); err != nil {
+	password, err := s.authorize(ctx, request)
+	if err != nil {
 		return mvcc.Result{}, err
 	}
 	estimate, err := s.estimate(ctx, request)
@@ -191,14 +203,15 @@ func (s *Server) update(ctx context.Context, request mvcc.Request) (mvcc.Result,
 		return mvcc.Result{}, err
 	}
 	c := callerOf(ctx)
-	var certificate command.Certificate
+	var update command.Update = command.MVCCUpdate{Request: mvcc.Encode(request)}
 	if c.session == nil {
-		certificate = tlslistener.Describe(c.conn.Conn).Certificate
+		update = command.Sign(update, c.user, tlslistener.Describe(c.conn.Conn).Certificate, s.node.Status().Protocol.Version)
+	} else {
+		update = command.UpdateAs{User: c.user, Update: update, Password: password}
 	}
-	update := command.Sign(command.MVCCUpdate{Request: mvcc.Encode(request)}, c.user, certificate,
-		s.node.Status().Protocol.Version)
 	encoded := command.Encode(update)
-	proposal := replica.Request{Update: encoded, Err: s.node.Validate(encoded), NeedsVersion: mvcc.NeedsVersion(request)}
+	proposal := replica.Request{Update: encoded, Err: s.node.Validate(encoded),
+		NeedsVersion: max(mvcc.NeedsVersion(request), command.NeedsVersion(update))}
 	proposal.Demand = kvstore.MVCCDemandOf(estimate, len(encoded))
 	proposal.Demand.Client = c.account.Client()
 	proposal.Demand.Conn = c.account.ID()
@@ -220,6 +233,11 @@ func (s *Server) update(ctx context.Context, request mvcc.Request) (mvcc.Result,
 		return mvcc.Result{}, err
 	}
 	result, err := kvstore.MVCCResultOf(a.Result)
+	// A denied update had no effect, so the client may repeat it after a new login. The result comes from this
+	// node's store, whose policy therefore includes every change of the password that precedes the update.
+	if err != nil && errors.Is(statusOf(err), rpctypes.ErrGRPCPermissionDenied) && !c.session.validIn(s.node.Policy()) {
+		return result, rpctypes.ErrGRPCInvalidAuthToken
+	}
 	if err != nil {
 		return result, err
 	}
