@@ -25,10 +25,11 @@ func (s store) equal(t store) bool {
 // apply checks the caller's permissions and executes a top-level update. It returns the new store
 // and the result.
 func (s store) apply(functions command.Functions, u command.Update) (store, command.Result) {
+	signed, _ := u.(command.UpdateAs)
 	caller, u := command.Caller(u)
 	var r command.Result
 	switch change, isChange := u.(command.UserChange); {
-	case !s.allows(caller, u):
+	case !s.allows(caller, u), signed.Password != "" && !s.hasPassword(caller, signed.Password):
 		r.Code = command.CodeDenied
 	case isChange:
 		s.users, r.Code = s.change(caller, change)

@@ -24,6 +24,12 @@ func grantKey(name, prefix string) string { return name + "\x00" + prefix }
 
 func (us users) exists(name string) bool { return us.tokens.get(name).Some }
 
+// hasPassword reports whether the named user has the password with the given fingerprint.
+func (us users) hasPassword(name string, fingerprint command.Fingerprints) bool {
+	hash := us.passwords.get(name)
+	return hash.Some && command.FingerprintsOf(hash.Bytes) == fingerprint
+}
+
 func (us users) grantsOf(name string) []command.Grant {
 	var grants []command.Grant
 	for _, p := range us.roles {

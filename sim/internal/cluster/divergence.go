@@ -59,9 +59,10 @@ func (n *Node) maybeDiverge(i core.Instance, v core.Value) core.Value {
 		return v
 	}
 	u, _ := command.Decode(updates[0])
+	signed, _ := u.(command.UpdateAs)
 	caller, u := command.Caller(u)
 	set, ok := u.(command.Set)
-	if !ok || len(set.Value) == 0 || !n.W.mayDiverge(n) {
+	if !ok || signed.Password != "" || len(set.Value) == 0 || !n.W.mayDiverge(n) {
 		return v
 	}
 	n.WillDiverge = false

@@ -31,7 +31,7 @@ func (n *Node) drawVersion() {
 	if w.Choose(choice.Identity{A: n.Id(), N: n.Life}, choice.DecideOldVersion, odds) == 0 {
 		return
 	}
-	n.MaxVersion = core.OldestVersion
+	n.MaxVersion = core.Version - 1
 	w.Counts[config.FaultOldVersion]++
 }
 

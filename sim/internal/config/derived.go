@@ -35,7 +35,7 @@ func (o *Options) FlightBytes() int {
 
 // MayReadStale reports whether a master may rely on its lease although the clocks violate their bound.
 func (o *Options) MayReadStale() bool {
-	return o.Drift && (o.LeaseReads || o.OldVersion > 0)
+	return o.Drift && o.LeaseReads
 }
 
 // RoleOf describes the configured role of a node, for example "witness in dc1".

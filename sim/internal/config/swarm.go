@@ -115,7 +115,6 @@ func (o *Options) swarmClocks(s *choice.Stream) {
 	o.Drift = true
 	o.ClockError = choice.Pick(s, 100_000, 300_000, maxClockError)
 	o.Faults = o.Faults.With(FaultSuspend).With(FaultPauseMaster)
-	o.OldVersion = 0 // release 0.2.0 has only lease reads
 }
 
 // maxClockError is the limit of Options.ClockError. The fastest clock then runs three times as fast as the slowest.

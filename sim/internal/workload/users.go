@@ -33,7 +33,25 @@ func (d *draw) withUsers() Operation {
 		caller := d.mostly(Admin)
 		return d.withCredential(d.userOperation(caller)).As(caller)
 	}
-	return d.operation().As(d.mostly([...]string{own, Admin}[d.below(2)]))
+	return d.withLogin(d.operation().As(d.mostly([...]string{own, Admin}[d.below(2)])))
+}
+
+// withLogin makes a few updates name one of the passwords that credentialChange sets.
+func (d *draw) withLogin(op Operation) Operation {
+	if signed, ok := op.Update.(command.UpdateAs); ok && d.below(16) == 1 {
+		signed.Password = command.FingerprintsOf(passwordHash(byte(1 + d.below(2))))
+		op.Update = signed
+	}
+	return op
+}
+
+// passwordHash returns a hash that consists of filler. It is invalid if filler is 0.
+func passwordHash(filler byte) []byte {
+	hash := bytes.Repeat([]byte{filler}, command.PasswordHashBytes)
+	if filler > 0 {
+		binary.LittleEndian.PutUint32(hash, command.PasswordIterations)
+	}
+	return hash
 }
 
 // As returns the operation wrapped with the name of the calling user, as the server does after
@@ -83,7 +101,7 @@ func (d *draw) userOperation(caller string) Operation {
 }
 
 // withCredential wraps half of the changes to users as a node does, and turns some of those into changes of
-// certificates. The others stand for the log entries of the previous release.
+// certificates. The others stand for the log entries of protocol version 6.
 func (d *draw) withCredential(op Operation) Operation {
 	change, ok := op.Update.(command.UserChange)
 	if !ok || d.below(2) == 0 {
@@ -115,11 +133,7 @@ func (d *draw) credentialChange() command.UserChange {
 	case 0:
 		return command.AddFirstUser{Name: user, TokenHash: bytes.Repeat(filler, copies*command.TokenHashBytes)}
 	case 1, 2:
-		hash := bytes.Repeat(filler, copies*command.PasswordHashBytes)
-		if copies > 0 && filler[0] > 0 {
-			binary.LittleEndian.PutUint32(hash, command.PasswordIterations)
-		}
-		return command.SetPassword{User: user, Hash: hash}
+		return command.SetPassword{User: user, Hash: bytes.Repeat(passwordHash(filler[0]), copies)}
 	default:
 		return command.SetToken{User: user, Hash: bytes.Repeat(filler, copies*command.TokenHashBytes)}
 	}

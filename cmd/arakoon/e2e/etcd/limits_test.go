@@ -87,7 +87,7 @@ func TestRaisedLimitsAdmitLargeRequestsAndAnyPrefixCanBeDeleted(t *testing.T) {
 }
 
 func TestRaisedLimitsRefuseLongTransactionsUntilTheUpgradeIsComplete(t *testing.T) {
-	previous := harness.BinaryAt(t, harness.PreviousRelease)
+	previous := harness.BinaryAt(t, harness.SecondRelease)
 	u := upgrade{arakoonCluster: startArakoon(t, localcluster.Options{Binary: previous, Lease: limitsPeriod})}
 	for _, setting := range raisedLimits {
 		require.NoError(t, u.nodes.Set(setting))

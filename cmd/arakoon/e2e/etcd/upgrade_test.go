@@ -22,15 +22,14 @@ const (
 	longPeriod = 10 * time.Second
 	// maxGapAfterRestart is far below the restart quarantine of a node that still honours longPeriod.
 	maxGapAfterRestart = 2 * time.Second
-	// These are the lines with which "arakoon status" reports how reads are made linearizable.
-	leaseRule  = "reads: under the master's lease"
+	// quorumRule is the line with which "arakoon status" reports how reads are made linearizable.
 	quorumRule = "reads: confirmed by a quorum"
 )
 
 // TestUpgradeAndChangeOfLeasePeriodLoseNothing takes a cluster of the previous release with a lease
 // period of 10 s to the working tree with its default period, and then back to 10 s. It restarts one
 // node at a time, under load on the native port and on the etcd ports of all nodes. Linearizable reads
-// must keep working while the cluster changes from lease reads to reads that a quorum confirms.
+// must keep working, and a quorum must confirm them throughout.
 func TestUpgradeAndChangeOfLeasePeriodLoseNothing(t *testing.T) {
 	t.Run("both-at-once", func(t *testing.T) {
 		u := startUpgrade(t)
@@ -55,8 +54,6 @@ type upgrade struct {
 	nativeStore    counterStore
 	etcdCounters   *ledger
 	nativeCounters *ledger
-	// readRule is the line that "arakoon status" must print.
-	readRule string
 }
 
 func startUpgrade(t *testing.T) *upgrade {
@@ -69,7 +66,6 @@ func startUpgrade(t *testing.T) *upgrade {
 		nativeStore:    nativeStore(t, c),
 		etcdCounters:   newLedger(),
 		nativeCounters: newLedger(),
-		readRule:       leaseRule,
 	}
 }
 
@@ -101,7 +97,6 @@ func (u *upgrade) roll(t *testing.T, name string, period time.Duration) {
 		require.NoError(t, u.Start(t.Context(), i))
 		if i == last {
 			u.waitCurrentVersion(t)
-			u.readRule = quorumRule
 		} else {
 			serveWithMaster(last)
 		}
@@ -142,7 +137,7 @@ func (u *upgrade) waitCurrentVersion(t *testing.T) {
 // linearizable reads. No node may be restarting.
 func (u *upgrade) requireReadRule(t *testing.T) {
 	t.Helper()
-	require.Contains(t, harness.Status(t, u.nodes.ConfigPath()), u.readRule)
+	require.Contains(t, harness.Status(t, u.nodes.ConfigPath()), quorumRule)
 	ctx, cancel := context.WithTimeout(t.Context(), callTimeout)
 	defer cancel()
 	for i, store := range u.etcdStores {

@@ -23,7 +23,7 @@ type build struct {
 func TestRollingUpgradeKeepsClusterAvailable(t *testing.T) {
 	parallelIfShort(t)
 	current := build{"the working tree", harness.Binary(t), core.Version}
-	previous := build{"the previous release", harness.BinaryAt(t, harness.PreviousRelease), core.OldestVersion}
+	previous := build{"the previous release", harness.BinaryAt(t, harness.PreviousRelease), harness.PreviousVersion}
 
 	s := startUpgradeScenario(t, previous)
 	s.upgrade(t, previous, current)

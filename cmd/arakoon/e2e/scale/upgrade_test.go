@@ -71,7 +71,7 @@ func TestStoreOfPreviousReleaseIsUpgraded(t *testing.T) {
 	s.watchThrough = s.change(t)
 	s.events = s.watch(t, nodes[0])
 	s.verify(t, "before the upgrade")
-	require.Equal(t, core.OldestVersion, s.BriefStatus(nodes[0]).Version, "protocol version before the upgrade")
+	require.Equal(t, harness.PreviousVersion, s.BriefStatus(nodes[0]).Version, "protocol version before the upgrade")
 
 	s.Binary = current
 	for i, node := range nodes {

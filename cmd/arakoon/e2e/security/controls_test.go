@@ -66,8 +66,8 @@ func TestControlCostlyTransactionsStopUpdatesWithoutLimit(t *testing.T) {
 }
 
 // Release 0.2.0 limits the memory of callers without a role one by one, and does not limit their requests.
-func TestControlFloodsSucceedAgainstPreviousRelease(t *testing.T) {
-	binary := harness.BinaryAt(t, harness.PreviousRelease)
+func TestControlFloodsSucceedAgainstSecondRelease(t *testing.T) {
+	binary := harness.BinaryAt(t, harness.SecondRelease)
 	for name, want := range map[string]error{
 		"flood-of-unfinished-logins": errClientHarmed,
 		"flood-of-version":           errFloodServed,

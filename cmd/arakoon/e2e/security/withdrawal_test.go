@@ -248,6 +248,6 @@ func tryAbuses(t *testing.T, binary string, succeed bool) {
 
 func TestUsersCannotExceedTheirShares(t *testing.T) { tryAbuses(t, harness.Binary(t), false) }
 
-func TestControlUsersExceedTheirSharesInPreviousRelease(t *testing.T) {
-	tryAbuses(t, harness.BinaryAt(t, harness.PreviousRelease), true)
+func TestControlUsersExceedTheirSharesInSecondRelease(t *testing.T) {
+	tryAbuses(t, harness.BinaryAt(t, harness.SecondRelease), true)
 }

@@ -85,15 +85,7 @@ func (s *session) checkRefused(ctx context.Context, password string) error {
 	return err
 }
 
-// runLogin checks one login. The switch to protocol version 7 revokes all earlier tokens, because they
-// have no expiry time. That can affect one login, which is then repeated, as etcd's clients do.
-func (w *workload) runLogin(ctx context.Context, s *session) error {
-	err := s.checkLogin(ctx)
-	if errors.Is(err, rpctypes.ErrGRPCInvalidAuthToken) && w.mayLoseToken.Swap(false) {
-		return s.checkLogin(ctx)
-	}
-	return err
-}
+func runLogin(ctx context.Context, s *session) error { return s.checkLogin(ctx) }
 
 func guessPassword(ctx context.Context, s *session) error {
 	return s.checkRefused(ctx, loginPassword+"?")

@@ -24,7 +24,7 @@ import (
 func (w *workload) startSessions() {
 	w.repeat("expired leases", leaseClients, 0, runLease)
 	w.repeat("lock holders", lockClients, 0, new(guarded).takeTurn)
-	w.repeat("logins", 1, harness.PollPause, w.runLogin)
+	w.repeat("logins", 1, harness.PollPause, runLogin)
 	w.repeat("refused passwords", 1, guessInterval, guessPassword)
 
 	s := &session{endpoints: w.endpoints.Load}

@@ -15,7 +15,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
@@ -188,12 +187,7 @@ func (s *soak) restartAll(pause time.Duration) {
 }
 
 func (s *soak) upgrade(binary string, pause time.Duration) {
-	require.Equal(s.t, core.OldestVersion, s.BriefStatus(s.Master()).Version, "protocol version before the upgrade")
-	user := &session{endpoints: s.load.endpoints.Load}
-	defer user.disconnect()
-	oldToken, err := user.login(s.t.Context(), loginPassword)
-	require.NoError(s.t, err)
-	s.load.mayLoseToken.Store(true)
+	require.Equal(s.t, harness.PreviousVersion, s.BriefStatus(s.Master()).Version, "protocol version before the upgrade")
 	s.Binary = binary
 	s.restartAll(pause)
 	for _, node := range s.Names() {
@@ -201,10 +195,7 @@ func (s *soak) upgrade(binary string, pause time.Duration) {
 			return p.Version == core.Version
 		})
 	}
-	require.ErrorIs(s.t, user.checkRoles(s.t.Context(), oldToken), rpctypes.ErrGRPCInvalidAuthToken,
-		"a token of the previous release would never expire")
 	s.waitProgress()
-	s.load.mayLoseToken.Store(false)
 }
 
 func (s *soak) enableFeatures(backupInterval time.Duration) {

@@ -62,9 +62,6 @@ type workload struct {
 	// phaseStart is the progress at the end of the previous phase.
 	phaseStart progress
 
-	// mayLoseToken is true during the upgrade, until a login token has been rejected.
-	mayLoseToken atomic.Bool
-
 	// renewing runs until the test ends, so that the restore has a lease to keep.
 	writing, watching, renewing group
 	// failure is the first error that ended a goroutine of the workload.

@@ -158,6 +158,7 @@ var (
 	BugOriginConfirmsAnyBallot = bug("origin-confirms-any-ballot", "test TestConfirm_ARequestCountsOnlyWithTheMastersBallot core/replica", "", "a follower's request for a read index counts as its confirmation, whatever it has promised")
 	BugRequestJoinsRound       = bug("request-joins-round", "seed 220000000000003", "own-rule", "a follower's request for a read index uses a round of confirmations that was already in flight")
 	BugQueryUnconfirmed        = bug("query-unconfirmed", "test TestConfirm_APausedMasterServesNothingThatClaimsToBeCurrent core/replica", "", "the master responds to a keep-alive without the confirmation of a quorum")
+	BugPasswordUnchecked       = bug("password-unchecked", "test TestUsers_AnUpdateOfARevokedLoginIsDeniedInLogOrder kvstore", "", "an update is executed although the password of its login has changed")
 	BugTimelineUnconfirmed     = bug("timeline-unconfirmed", "test TestArchiver_AMasterThatMayBeDeposedDoesNotTreatMissingEntriesAsAConflict kvstore/archive", "", "a master starts a timeline of the archive on the strength of its lease")
 	BugServingUnconfirmed      = bug("serving-unconfirmed", "test TestBranch_AMasterClaimsOnlyALeaseThatItRenewedDuringTheConflict", "", "a master makes another branch yield with a lease from before the conflict")
 	BugCommonJumpFollowed      = bug("common-jump-followed", "test TestClock_TheLogFollowsAJumpOfAllClocksOnlyAfterProbation core/replica", "", "the log follows a jump of all clocks at once")

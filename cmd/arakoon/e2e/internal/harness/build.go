@@ -21,13 +21,19 @@ const (
 
 // These commits are arguments for [BinaryAt].
 const (
-	// PreviousRelease is release 0.2.0, from which the upgrade tests start and with which the benchmarks
-	// compare. Its protocol version is core.OldestVersion.
-	PreviousRelease = "aeb3ca07"
+	// PreviousRelease is release 0.3.0, from which the upgrade tests start and with which the benchmarks
+	// compare. Its protocol version is PreviousVersion.
+	PreviousRelease = "79a19042"
+	// SecondRelease is release 0.2.0, whose protocol version is core.OldestVersion. It serves in negative
+	// controls, and in the tests of what protocol version 7 has introduced.
+	SecondRelease = "aeb3ca07"
 	// FirstRelease is release 0.1.0. It serves only in negative controls, because it has defects that
 	// the tests must detect. Its nodes cannot form a cluster with those of the working tree.
 	FirstRelease = "bf408179"
 )
+
+// PreviousVersion is the protocol version of PreviousRelease.
+const PreviousVersion byte = 7
 
 var findRoot = sync.OnceValues(func() (string, error) {
 	return Output("", "go", "list", "-m", "-f", "{{.Dir}}", modulePath)
