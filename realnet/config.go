@@ -126,7 +126,7 @@ type Config struct {
 	// request them, and defaults to 5 s.
 	Etcd               backend.Start
 	EtcdProgressPeriod time.Duration
-	// EtcdTokenTTL is the time after which the token of a login expires, and defaults to 5 minutes.
+	// EtcdTokenTTL is the time without use after which the token of a login expires, and defaults to 5 minutes.
 	EtcdTokenTTL time.Duration
 	// EtcdLimits limits a single request to the etcd port.
 	EtcdLimits etcdlimits.Options
@@ -155,6 +155,8 @@ type Config struct {
 	// events is also passed on by Server.Successor, so that the status page still shows what led to
 	// the reopening.
 	events *admin.Events
+	// tokens is passed on too, because some clients never log in again.
+	tokens *guard.Tokens
 }
 
 // LogComponent is the log attribute key that identifies a component of the node. The other

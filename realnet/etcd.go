@@ -23,6 +23,9 @@ func (s *Server) startEtcd(ls *listeners, audit *guard.Audit) {
 	s.etcdStarting.Add(1)
 	defer s.etcdStarting.Done()
 	c := &s.cfg
+	if c.tokens == nil {
+		c.tokens = guard.NewTokens(c.EtcdTokenTTL)
+	}
 	var shared backend.Native
 	if c.sharesClientPort() {
 		shared = native.SharedPort{Server: s.native, NeedsCertificate: c.TLS.ValidateService}
@@ -37,7 +40,7 @@ func (s *Server) startEtcd(ls *listeners, audit *guard.Audit) {
 	s.etcd = c.Etcd(backend.Config{ClusterID: c.ClusterID, Name: c.Name, LeasePeriod: c.LeasePeriod, DiskTimeout: c.DiskTimeout, ProgressPeriod: c.EtcdProgressPeriod,
 		MasterEnables: c.EnableEtcd, NeedsIdentity: c.TLS.Service && c.TLS.ValidateService && !c.TLS.Optional,
 		Slots: s.slots, Gate: s.gate, Watchers: s.watchers, Limits: c.Limits, EtcdLimits: c.EtcdLimits, Log: c.Log,
-		TokenTTL: c.EtcdTokenTTL, Admin: s.admin, Audit: audit, Native: shared, DivertAdmin: divert}, s, listeners)
+		Tokens: c.tokens, Admin: s.admin, Audit: audit, Native: shared, DivertAdmin: divert}, s, listeners)
 	for _, l := range ls.metrics {
 		ls.admin = append(ls.admin, s.admin.MetricsListener(l, s.etcd.Probes()))
 	}

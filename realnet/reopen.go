@@ -25,6 +25,7 @@ func (s *Server) Successor() (cfg Config, ok bool) {
 	cfg.recentReopens = s.reopen.Request.Recent
 	cfg.pageCache = s.cfg.pageCache
 	cfg.events = s.cfg.events
+	cfg.tokens = s.cfg.tokens
 	return cfg, true
 }
 

@@ -87,9 +87,9 @@ type memoryPlan struct {
 
 const (
 	// maxClientMemory is the budget that admits a response of 2 GiB, which is the limit of gRPC.
-	maxClientMemory = 2450 << 20
+	maxClientMemory = 2480 << 20
 	// baseSlack is the slack of a node that has just the recommended amount of memory.
-	baseSlack = 248 << 20
+	baseSlack = 232 << 20
 	// maxSlack is enough for the default numbers of connections, streams and watchers.
 	maxSlack = 2 << 30
 	// maxDivisor is the divisor beyond which little is saved, because most queues have reached the
@@ -135,8 +135,8 @@ func planMemory(limit, cache int64) memoryPlan {
 		return p
 	}
 	// This share admits a response of 200 MiB under a limit of 1 GiB.
-	p.clients = min(p.clients, max((limit-40<<20)*7/16, admission.MinMemory))
-	p.slack = min(p.slack, limit*3/16)
+	p.clients = min(p.clients, max((limit-40<<20)*11/24, admission.MinMemory))
+	p.slack = min(p.slack, limit/6)
 	rest := limit - p.clients - p.slack
 	minCache := min(cache, rest/4)
 	for p.divisor < maxDivisor && minCache+replicationMemory(p.divisor) > rest {

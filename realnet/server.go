@@ -328,27 +328,42 @@ func (s *Server) Close() error {
 	return s.closeErr
 }
 
-// stopGrace is how long a stopping node continues to respond, so that its clients can be redirected
-// to the new master. Closing their connections immediately would leave the outcome of in-flight
-// updates unknown.
-const stopGrace = 100 * time.Millisecond
+const (
+	// drainTime limits how long a stopping node waits for the requests in flight. Closing their connections leaves
+	// the outcome of updates unknown.
+	drainTime = 5 * time.Second
+	// drainPoll is the interval at which the node checks whether they have finished.
+	drainPoll = 5 * time.Millisecond
+)
 
 // Stop shuts the node down gracefully. If the node is the master, it first transfers leadership. It
-// then writes a checkpoint, so that the next startup has nothing to replay, and calls Close. If ctx
-// is done, Stop skips the remaining steps and calls Close immediately.
+// then writes a checkpoint, so that the next startup has little to replay, lets the requests in flight finish
+// for at most five seconds, and calls Close. If ctx is done, Stop skips the remaining steps and calls Close
+// immediately.
 func (s *Server) Stop(ctx context.Context) error {
 	if s.etcd != nil {
 		s.etcd.Drain()
 	}
-	if err := s.Await(ctx, s.prepareStop); err != nil {
+	if err := cmp.Or(s.Await(ctx, s.prepareStop), s.awaitDrained(ctx)); err != nil {
 		s.cfg.Log.Warn("graceful shutdown did not complete", "node", s.cfg.Name, "reason", err)
 	}
-	select {
-	case <-time.After(stopGrace):
-	case <-ctx.Done():
-	case <-s.done:
-	}
 	return s.Close()
+}
+
+// awaitDrained waits until the clients of both ports have received their responses.
+func (s *Server) awaitDrained(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, drainTime)
+	defer cancel()
+	for !s.native.Drain() || s.etcd != nil && !s.etcd.Drained() {
+		select {
+		case <-time.After(drainPoll):
+		case <-ctx.Done():
+			return fmt.Errorf("requests were still in flight: %w", ctx.Err())
+		case <-s.done:
+			return host.ErrStopped
+		}
+	}
+	return nil
 }
 
 // Done returns a channel that is closed when the node has stopped, because of Close, because of a

@@ -5,10 +5,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
@@ -40,18 +38,13 @@ func TestStop_LosesNoResponse(t *testing.T) {
 	for range rounds {
 		tr.awaitReadyFollowers()
 		m := tr.master()
-		// Stop gives clients only stopGrace to find the new master, which a busy machine can exceed. The
-		// test therefore takes the first step of Stop itself, and waits until every client has moved.
-		require.NoError(t, tr.servers[m].Await(ctx, tr.servers[m].prepareStop))
+		tr.halt(m)
 		for w := range acknowledged {
 			before := acknowledged[w].Load()
 			tr.await("the new master serves the client", func() bool {
 				return acknowledged[w].Load() > before+1 || t.Failed()
 			})
 		}
-		began := time.Now()
-		tr.halt(m)
-		require.GreaterOrEqual(t, time.Since(began), stopGrace, "the node must keep responding to its clients")
 		tr.start(m)
 	}
 }

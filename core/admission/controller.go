@@ -190,7 +190,7 @@ func (c *Controller) Resize(claim *Claim, size int64) bool {
 		return false
 	}
 	grown := c.grow(claim, size)
-	if !grown && claim.resource <= Watchers {
+	if !grown && claim.resource < Streams {
 		c.pools[poolOf(claim.resource, size)].refusals++
 	}
 	return grown
@@ -268,7 +268,7 @@ func (c *Controller) RetrySize(lacked int64) int64 {
 
 func (c *Conn) allowanceLeft(r Resource) int64 {
 	switch r {
-	case Streams:
+	case Streams, OpenEndedCalls:
 		return allowanceStreams - c.allowance[r]
 	case Requests, Responses:
 		return AllowanceBytes - c.allowance[r]

@@ -32,7 +32,7 @@ func TestLimits_ThePoolsAddUpToTheBudget(t *testing.T) {
 	for _, memory := range []int64{MinMemory, 384<<20 + 1, 64 << 30} {
 		c := New(Limits{Memory: memory})
 		var total int64
-		for id := smallRequests; id <= overdraft; id++ {
+		for id := smallRequests; id <= windows; id++ {
 			total += c.pools[id].capacity
 		}
 		require.Equal(t, memory, total)
@@ -46,10 +46,11 @@ func TestController_NoClientOrConnectionTakesEverything(t *testing.T) {
 	for _, claim := range []struct {
 		resource Resource
 		size     int64
-	}{{Streams, 1}, {Watchers, 1}, {Requests, SmallBytes}, {Requests, MediumBytes}, {Responses, SmallBytes}, {Responses, MediumBytes}, {LongScans, 1}} {
+	}{{Streams, 1}, {OpenEndedCalls, 1}, {QueuedCalls, 1}, {Watchers, 1}, {Windows, SmallBytes},
+		{Requests, SmallBytes}, {Requests, MediumBytes}, {Responses, SmallBytes}, {Responses, MediumBytes}, {LongScans, 1}} {
 		c := New(testLimits)
 		require.Positive(t, takeAll(c, c.Open("greedy"), claim.resource, claim.size))
-		if claim.resource > Watchers {
+		if claim.resource > Streams {
 			require.Positive(t, takeAll(c, c.Open("greedy"), claim.resource, claim.size), "a second connection: %v", claim)
 		}
 		for range 100 {

@@ -27,6 +27,7 @@
 //	queue                 hierarchical fair queueing
 //	limits, pool          resources, the memory budget, and each client's share
 //	controller, transfer  claims, and the detection of stalled transfers
+//	calls                 the capacity that open-ended calls must leave to short ones
 //	restricted            the common share of all callers without a role
 //	login                 the rate of password checks
 //	scheduler             the window of updates in flight

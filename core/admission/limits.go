@@ -8,10 +8,14 @@ type Resource uint8
 
 // These are the resources of a Controller.
 const (
-	// Streams counts the calls that are open on multiplexed connections. Nothing waits for it.
-	Streams Resource = iota
 	// Watchers counts watchers, weighted by their size. Nothing waits for it.
-	Watchers
+	Watchers Resource = iota
+	// OpenEndedCalls counts the calls of kind OpenEndedCall, which also hold Streams. Nothing waits for it.
+	OpenEndedCalls
+	// QueuedCalls counts the calls that wait for Streams. Nothing waits for it, so it bounds that queue.
+	QueuedCalls
+	// Streams counts the calls that are being served on multiplexed connections.
+	Streams
 	// Requests is the memory, in bytes, for requests that are being received or executed.
 	Requests
 	// Responses is the memory, in bytes, for responses and events that are being built or sent.
@@ -28,6 +32,9 @@ const (
 	// Input limits the rate at which callers without a role are served on all ports. Its claims are released after
 	// InputPeriod whatever their holders do, so it may be acquired out of order.
 	Input
+	// Windows is the memory, in bytes, for input that flow control lets a client send before its requests
+	// have been admitted. Nothing waits for it, so it may be acquired out of order.
+	Windows
 )
 
 // Sizes of claims for memory, in bytes. Small, medium and large claims draw on separate parts of
@@ -40,7 +47,8 @@ const (
 	MediumBytes    = 2 << 20
 )
 
-// allowanceStreams is the number of streams that each connection may have outside Limits.Streams.
+// allowanceStreams is the number of Streams, and also of OpenEndedCalls, that each connection may have outside
+// the pools.
 const allowanceStreams = 2
 
 // Work is measured in bytes read, written or returned, plus EntryWork for every key that is visited
@@ -70,14 +78,15 @@ const (
 type Limits struct {
 	// Memory is the budget, in bytes, for all requests and responses. It must be at least
 	// MinMemory.
-	Memory     int64
+	Memory int64
+	// Streams is the capacity for OpenEndedCalls. The other limits on calls follow from it (see calls.go).
 	Streams    int64
 	Watchers   int64
 	Processors int64
 }
 
 // MinMemory is the smallest budget in which the largest update and its response fit.
-const MinMemory = 96 << 20
+const MinMemory = 100 << 20
 
 // largestRequest is the size of the largest claim for request memory. It covers an update of 32 MiB
 // and its framing.
@@ -98,7 +107,9 @@ const (
 // capacities divides the limits among the pools. The capacities of the memory pools add up to
 // l.Memory.
 func (l Limits) capacities() (c [poolCount]int64) {
-	c[streams] = l.Streams
+	c[openEndedCalls] = l.Streams
+	c[queuedCalls] = l.Streams / spareDivisor
+	c[streams] = l.Streams + l.Streams/spareDivisor
 	c[watchers] = l.Watchers
 	c[shortScans] = maxScans
 	c[longScans] = maxScans
@@ -106,17 +117,18 @@ func (l Limits) capacities() (c [poolCount]int64) {
 	c[logins] = 1
 	c[input] = classInput * restrictedDivisor
 
-	unit := min(l.Memory, maxPartitionedMemory) / 48
+	unit := min(l.Memory, maxPartitionedMemory) / 50
 	c[smallRequests] = unit
 	c[mediumRequests] = 2 * unit
 	c[largeRequests] = max(4*unit, largestRequest)
 	c[smallResponses] = unit
 	c[mediumResponses] = 3 * unit
 	c[overdraft] = 4 * unit
+	c[windows] = 2 * unit
 	if l.Memory >= minReserveMemory {
 		c[reserveRequests] = requestReserveBytes
 		c[reserveResponses] = responseReserveBytes
 	}
-	c[largeResponses] = l.Memory - 11*unit - c[largeRequests] - c[reserveRequests] - c[reserveResponses]
+	c[largeResponses] = l.Memory - 13*unit - c[largeRequests] - c[reserveRequests] - c[reserveResponses]
 	return c
 }

@@ -7,6 +7,8 @@ type poolID uint8
 
 const (
 	streams poolID = iota
+	openEndedCalls
+	queuedCalls
 	watchers
 	smallRequests
 	mediumRequests
@@ -17,6 +19,7 @@ const (
 	largeResponses
 	reserveResponses
 	overdraft // responses to updates that were larger than expected
+	windows
 	shortScans
 	longScans
 	processors
@@ -28,9 +31,10 @@ const (
 	noPool = poolCount
 )
 
-var poolNames = [poolCount]string{"streams", "watchers", "small_requests", "medium_requests", "large_requests", "reserve_requests",
+var poolNames = [poolCount]string{"streams", "open_ended_calls", "queued_calls", "watchers",
+	"small_requests", "medium_requests", "large_requests", "reserve_requests",
 	"small_responses", "medium_responses", "large_responses", "reserve_responses",
-	"update_responses", "short_scans", "long_scans", "processors", "logins", "input_without_role"}
+	"update_responses", "windows", "short_scans", "long_scans", "processors", "logins", "input_without_role"}
 
 // poolOf returns the pool from which a claim of the given size draws.
 func poolOf(r Resource, size int64) poolID {
@@ -47,6 +51,12 @@ func poolOf(r Resource, size int64) poolID {
 	switch r {
 	case Streams:
 		return streams
+	case OpenEndedCalls:
+		return openEndedCalls
+	case QueuedCalls:
+		return queuedCalls
+	case Windows:
+		return windows
 	case Watchers:
 		return watchers
 	case Requests:

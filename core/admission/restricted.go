@@ -27,6 +27,9 @@ const (
 	restrictedClient = "callers without a role"
 	// restrictedDivisor determines the fraction of a pool at which a class of these callers gets no further claim.
 	restrictedDivisor = 16
+	// restrictedQueueDivisor takes its place for QueuedCalls. A client's callers all log in at the same moment, and
+	// have no role until the first of them has succeeded.
+	restrictedQueueDivisor = 4
 	// restrictedStreams is the number of streams of one address, in addition to the allowances of its connections.
 	restrictedStreams = 16
 )
@@ -76,24 +79,32 @@ func (c *Claim) restrictedPath() Path {
 // however small the pool is.
 func (p *pool) overRestrictedShare(conn *Conn) Skip {
 	switch {
-	case p.heldBy[conn.standing()] >= max(p.capacity/restrictedDivisor, 1):
+	case p.heldBy[conn.standing()] >= p.classShare():
 		return SkipClass
-	case conn.client.held[p.id] >= addressShare(p.id):
+	case conn.client.held[p.id] >= p.addressShare():
 		return SkipConn
 	default:
 		return SkipNothing
 	}
 }
 
+// classShare returns the amount at which a class of callers without a role gets no further claim.
+func (p *pool) classShare() int64 {
+	if p.id == queuedCalls {
+		return p.capacity / restrictedQueueDivisor
+	}
+	return max(p.capacity/restrictedDivisor, 1)
+}
+
 // addressShare returns the amount at which one address or user without a role gets no further claim.
-func addressShare(id poolID) int64 {
-	switch id {
-	case streams:
+func (p *pool) addressShare() int64 {
+	switch p.id {
+	case streams, openEndedCalls:
 		return restrictedStreams
-	case watchers:
+	case watchers, windows:
 		return 0
-	case input:
-		return classInput / 2
+	case input, queuedCalls:
+		return p.classShare() / 2
 	default:
 		return 1
 	}

@@ -70,6 +70,23 @@ func (r *ReadView) Serve(clock func() core.Time) (View, core.Instance, bool) {
 	return p.view, p.applied, true
 }
 
+// ServeAgain is like Serve for a read that had already arrived when an earlier view was obtained from Serve or
+// Replica.Read. The confirmation of that view also covers this read, and the state has only advanced since.
+//
+// The node must still hold the lease. As a follower, it could show an update that the new master has not
+// applied yet, and a later read on that master would then go back in time.
+func (r *ReadView) ServeAgain(clock func() core.Time) (View, bool) {
+	p := r.load()
+	if p == nil {
+		return nil, false
+	}
+	if clock() >= p.leaseEnd {
+		p.view.Release()
+		return nil, false
+	}
+	return p.view, true
+}
+
 // ServeCommitted is like Serve, but the view also includes every update that a reader on another
 // node may have seen. It is the fast path of Replica.ReadAnywhere, which the caller should use if
 // ServeCommitted returns false.

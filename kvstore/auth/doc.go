@@ -30,5 +30,6 @@
 //	certificates.go  revoked certificates, and the protection of the last admin
 //	limits.go        each user's share of replicated resources
 //	login.go         passwords, and the tokens that prove them
+//	tokenuses.go     the expiry of tokens that are not used
 //	codec.go         the encoding of a policy
 package auth

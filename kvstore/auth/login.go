@@ -19,28 +19,15 @@ type Login struct {
 	Key  command.ClientKey
 }
 
-// ExpiringTokensSince is the first protocol version in which tokens expire. Until the cluster uses it,
-// a client may present its token to a node that knows only the earlier form.
-const ExpiringTokensSince = 7
-
-// TokenRules holds the state of a node that determines which tokens it issues and accepts.
-type TokenRules struct {
-	Version  byte  // the cluster's protocol version
-	Now      int64 // the node's wall clock, in Unix milliseconds
-	Lifetime int64 // in milliseconds
-}
-
-// Token returns the form in which a client presents a login that p accepts. It must be kept secret.
+// Token returns the form in which a client presents a login that p accepts. It must be kept secret. issued is the
+// time of the login in Unix milliseconds.
 //
 // The token holds the time of the login, and the key under a mask that depends on that time and on the
 // stored hash, like SCRAM's ClientProof (RFC 5802, section 3). Its holder lacks the hash, and so cannot
 // change the time. The reader of a backup lacks the key, and so cannot make a token.
-func (p *Policy) Token(l Login, rules TokenRules) string {
-	proof := l.Key[:]
-	if rules.Version >= ExpiringTokensSince {
-		proof = binary.LittleEndian.AppendUint64(proof, uint64(rules.Now))
-		p.mask(l.User, proof)
-	}
+func (p *Policy) Token(l Login, issued int64) string {
+	proof := binary.LittleEndian.AppendUint64(l.Key[:], uint64(issued))
+	p.mask(l.User, proof)
 	return base64.RawURLEncoding.EncodeToString([]byte(l.User)) + "." + base64.RawURLEncoding.EncodeToString(proof)
 }
 
@@ -58,23 +45,18 @@ func (p *Policy) mask(name string, proof []byte) {
 	subtle.XORBytes(proof, proof[:keyBytes], mac.Sum(nil))
 }
 
-// LoginOf returns the login in a token, and reports whether p accepts it and the token has not expired.
-// A token from a node whose clock is ahead is accepted if the difference is less than the lifetime.
-func (p *Policy) LoginOf(token string, rules TokenRules) (Login, bool) {
+// LoginOf returns the arguments from which Token has made a token, and reports whether p accepts the login.
+// TokenUses determines whether the token has expired.
+func (p *Policy) LoginOf(token string) (l Login, issued int64, accepted bool) {
 	encodedName, encodedProof, _ := strings.Cut(token, ".")
 	name, nameErr := base64.RawURLEncoding.DecodeString(encodedName)
 	proof, proofErr := base64.RawURLEncoding.DecodeString(encodedProof)
-	current := len(proof) == keyBytes && rules.Version < ExpiringTokensSince
-	if len(proof) == proofBytes {
-		issued := int64(binary.LittleEndian.Uint64(proof[keyBytes:]))
-		current = rules.Now-rules.Lifetime < issued && issued < rules.Now+rules.Lifetime
-		p.mask(string(name), proof)
+	if nameErr != nil || proofErr != nil || len(proof) != proofBytes {
+		return Login{}, 0, false
 	}
-	if nameErr != nil || proofErr != nil || !current {
-		return Login{}, false
-	}
-	l := Login{User: string(name), Key: command.ClientKey(proof)}
-	return l, p.Accepts(l)
+	p.mask(string(name), proof)
+	l = Login{User: string(name), Key: command.ClientKey(proof)}
+	return l, int64(binary.LittleEndian.Uint64(proof[keyBytes:])), p.Accepts(l)
 }
 
 // PasswordHash returns the hash of the named user's password. If there is no such user or password,

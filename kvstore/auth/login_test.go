@@ -35,35 +35,28 @@ func TestLogin_LastsUntilThePasswordIsSetAgain(t *testing.T) {
 	}
 }
 
-func TestToken_ExpiresAndCannotBeExtended(t *testing.T) {
+func TestToken_ItsTimeCannotBeChanged(t *testing.T) {
 	set, login := password("alice", 1)
 	p := after(t, withAlice(t), set)
-	at := func(now int64) TokenRules { return TokenRules{Version: ExpiringTokensSince, Now: now, Lifetime: 100} }
-	accepts := func(token string, rules TokenRules) bool {
-		got, valid := p.LoginOf(token, rules)
-		require.True(t, !valid || got == login)
-		return valid
+	accepts := func(token string) bool {
+		_, _, accepted := p.LoginOf(token)
+		return accepted
 	}
-	token := p.Token(login, at(1000))
-	for now, valid := range map[int64]bool{900: false, 901: true, 1099: true, 1100: false} {
-		require.Equal(t, valid, accepts(token, at(now)), "at %d", now)
-	}
+	token := p.Token(login, 1000)
+	got, issued, accepted := p.LoginOf(token)
+	require.True(t, accepted)
+	require.Equal(t, login, got)
+	require.EqualValues(t, 1000, issued)
 	for _, malformed := range []string{"", ".", "abc.1", token + "A"} {
-		require.False(t, accepts(malformed, at(1000)), malformed)
+		require.False(t, accepts(malformed), malformed)
 	}
 
 	name, encoded, _ := strings.Cut(token, ".")
 	proof, err := base64.RawURLEncoding.DecodeString(encoded)
 	require.NoError(t, err)
 	binary.LittleEndian.PutUint64(proof[keyBytes:], 2000)
-	require.False(t, accepts(name+"."+base64.RawURLEncoding.EncodeToString(proof), at(2000)))
-
-	upgrading := TokenRules{Version: ExpiringTokensSince - 1, Now: 1000, Lifetime: 100}
-	permanent := name + "." + base64.RawURLEncoding.EncodeToString(login.Key[:])
-	require.Equal(t, permanent, p.Token(login, upgrading), "nodes of the previous release must accept it")
-	require.True(t, accepts(permanent, upgrading))
-	require.True(t, accepts(token, upgrading), "a follower learns of the new version late")
-	require.False(t, accepts(permanent, at(1000)))
+	require.False(t, accepts(name+"."+base64.RawURLEncoding.EncodeToString(proof)))
+	require.False(t, accepts(name+"."+base64.RawURLEncoding.EncodeToString(login.Key[:])), "a token without a time")
 }
 
 func TestPasswordHash_OfAnUnknownUserHasTheUsualCost(t *testing.T) {

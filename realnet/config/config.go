@@ -53,7 +53,7 @@ type Config struct {
 	// Limits on a request to the etcd port. Zero selects the server's default.
 	EtcdMaxTxnOps       int
 	EtcdMaxRequestBytes int
-	// EtcdTokenTTL is the time after which the token of a login expires.
+	// EtcdTokenTTL is the time without use after which the token of a login expires.
 	EtcdTokenTTL time.Duration
 
 	// Thresholds that trigger a checkpoint. Zero selects the server's default.

@@ -4,14 +4,18 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
+	"log/slog"
 	"net"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	lockpb "go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
+	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	health "google.golang.org/grpc/health/grpc_health_v1"
@@ -21,6 +25,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/transport"
 	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/transport/transporttest"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
@@ -49,10 +54,13 @@ func (c *cluster) pool(node int, name string) admission.PoolStats {
 	return all[slices.IndexFunc(all, func(p admission.PoolStats) bool { return p.Name == name })]
 }
 
+// awaitAllReleased ignores the windows, for which a connection may pay for as long as it is open.
 func (c *cluster) awaitAllReleased(node int) {
 	c.t.Helper()
 	nettest.Eventually(c.t, "all claims are released", func() bool {
-		return !slices.ContainsFunc(c.ports[node].cfg.Gate.Stats(), func(p admission.PoolStats) bool { return p.Held > 0 || p.Waiting > 0 })
+		return !slices.ContainsFunc(c.ports[node].cfg.Gate.Stats(), func(p admission.PoolStats) bool {
+			return p.Held > 0 && p.Name != "windows" || p.Waiting > 0
+		})
 	})
 }
 
@@ -200,22 +208,95 @@ func (c *cluster) dialObserved() (transporttest.RawClient, *conn) {
 	return c.beginRaw(client), server
 }
 
-// Limit: Concurrent etcd calls
-func TestStreams_AreLimitedExceptForHealthChecks(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 1, guard.Limits{Streams: 8})
-	conn := c.dial(0, "root")
-	var err error
-	for opened := 0; err == nil; opened++ {
-		require.Less(t, opened, 11)
+// watchUntilRefused opens watch streams, and returns their number.
+func (c *cluster) watchUntilRefused(conn *grpc.ClientConn) (opened int64) {
+	for ; ; opened++ {
 		w := c.watch(conn)
-		_ = w.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: &pb.WatchCreateRequest{Key: []byte("k")}}}) // Recv reports any error
-		_, err = w.Recv()
+		create := &pb.WatchRequest_CreateRequest{CreateRequest: &pb.WatchCreateRequest{Key: []byte("k")}}
+		_ = w.Send(&pb.WatchRequest{RequestUnion: create}) // Recv reports any error
+		if _, err := w.Recv(); err != nil {
+			require.ErrorIs(c.t, err, errTooManyStreams)
+			return opened
+		}
 	}
-	require.ErrorIs(t, err, rpctypes.ErrGRPCRequestTooManyRequests)
-	_, err = health.NewHealthClient(conn).Check(c.ctx, &health.HealthCheckRequest{})
+}
+
+func (c *cluster) openKeepAlive(conn *grpc.ClientConn) error {
+	stream, err := pb.NewLeaseClient(conn).LeaseKeepAlive(c.ctx)
+	require.NoError(c.t, err)
+	_ = stream.Send(&pb.LeaseKeepAliveRequest{ID: 1}) // Recv reports any error
+	_, err = stream.Recv()
+	return err
+}
+
+// Limit: Open-ended etcd calls
+func TestStreams_WatchesLeaveCapacityForKeepAlivesAndShortCalls(t *testing.T) {
+	t.Parallel()
+	var log nettest.LogBuffer
+	c := newCluster(t, 1, guard.Limits{Streams: 160}, func(cfg *realnet.Config) {
+		cfg.Log = slog.New(slog.NewTextHandler(&log, nil))
+	})
+	first := c.dial(0, "root")
+	require.EqualValues(t, 120, c.watchUntilRefused(first), "the limit of a connection")
+	nettest.Eventually(t, "a warning", func() bool { return strings.Contains(log.String(), "refused a watch") })
+	second := c.dial(0, "root")
+	require.Less(t, c.watchUntilRefused(second), int64(40), "the limit of a client")
+	for _, conn := range []*grpc.ClientConn{first, second} {
+		_, err := lockpb.NewLockClient(conn).Lock(c.ctx, &lockpb.LockRequest{Name: []byte("lock")})
+		require.ErrorIs(t, err, errTooManyStreams)
+		require.NoError(t, c.openKeepAlive(conn))
+		c.put(conn, "other", "v")
+	}
+	for range 14 {
+		require.NoError(t, c.openKeepAlive(first))
+	}
+	require.ErrorIs(t, c.openKeepAlive(first), errTooManyStreams)
+	c.put(first, "other", "v")
+}
+
+// Limit: Concurrent etcd calls
+func TestStreams_ShortCallsWaitInABoundedQueue(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, guard.Limits{Streams: 16})
+	conn := c.dial(0, "root")
+	for range 2 { // the pool does not count the first two streams of a connection
+		require.NoError(t, c.openKeepAlive(conn))
+	}
+	release := c.exhaust(admission.Streams, 1)
+	_, err := health.NewHealthClient(conn).Check(c.ctx, &health.HealthCheckRequest{})
 	require.NoError(t, err)
-	c.put(c.dial(0, "root"), "k", "v")
+
+	// The call is refused in time for its deadline. Only the node has that deadline, so the speed of the machine
+	// does not matter.
+	_, server := c.connectObserved()
+	for server.account.NewClaim(admission.Streams).Resize(1) {
+	}
+	admitted, err := server.Admit(c.ctx, pb.KV_Put_FullMethodName)
+	require.NoError(t, err)
+	admitted.Open()
+	brief, cancel := context.WithTimeout(c.ctx, time.Millisecond)
+	defer cancel()
+	require.ErrorIs(t, admitted.(*call).awaitSlot(brief), rpctypes.ErrGRPCRequestTooManyRequests)
+	admitted.Close()
+
+	const queued = 3 // seven eighths of the queue
+	var puts errgroup.Group
+	for range queued {
+		puts.Go(func() error { return putAs(c.ctx, conn, "k") })
+	}
+	nettest.Eventually(t, "the puts wait", func() bool { return c.pool(0, "streams").Waiting == queued })
+	require.ErrorIs(t, putAs(c.ctx, conn, "k"), rpctypes.ErrGRPCRequestTooManyRequests)
+	release()
+	require.NoError(t, puts.Wait())
+	require.Zero(t, c.pool(0, "queued_calls").Held)
+}
+
+// useUpCalls takes the client's share of the streams and of their queue.
+func (c *conn) useUpCalls() {
+	for _, r := range []admission.Resource{admission.Streams, admission.QueuedCalls} {
+		for c.account.NewClaim(r).Resize(1) {
+		}
+	}
 }
 
 func TestCall_HoldsItsStreamUntilItIsClosed(t *testing.T) {
@@ -241,8 +322,7 @@ func TestCall_HoldsItsStreamUntilItIsClosed(t *testing.T) {
 	require.Zero(t, c.pool(0, "streams").Held)
 
 	// At the limit, the connection has one spare stream, which it can use again and again.
-	for conn.account.NewClaim(admission.Streams).Resize(1) {
-	}
+	conn.useUpCalls()
 	for range 2 {
 		spare := open(health.Health_Check_FullMethodName)
 		_, err := conn.Admit(c.ctx, health.Health_Check_FullMethodName)

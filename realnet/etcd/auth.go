@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"net/netip"
 	"sync"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -16,9 +17,9 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/transport"
 )
 
-// Authenticate checks a password and returns a token that every node accepts until it expires, the password
-// is set again or the user is removed. A wrong password, an unknown user and a user without a password get
-// the same error after the same work.
+// Authenticate checks a password and returns a token that every node accepts until it goes unused for its
+// lifetime, the password is set again or the user is removed. A wrong password, an unknown user and a user
+// without a password get the same error after the same work.
 func (s *Server) Authenticate(ctx context.Context, r *pb.AuthenticateRequest) (*pb.AuthenticateResponse, error) {
 	if len(r.Name) > command.MaxUserNameBytes || len(r.Password) > command.MaxPasswordBytes {
 		s.logFailedLogin(callerOf(ctx), s.node.Policy(), r.Name)
@@ -50,7 +51,7 @@ func (s *Server) Authenticate(ctx context.Context, r *pb.AuthenticateRequest) (*
 		return nil, rpctypes.ErrGRPCAuthFailed
 	}
 	c.conn.openSession(login)
-	return &pb.AuthenticateResponse{Header: s.localHeader(ctx), Token: policy.Token(login, s.tokenRules())}, nil
+	return &pb.AuthenticateResponse{Header: s.localHeader(ctx), Token: policy.Token(login, time.Now().UnixMilli())}, nil
 }
 
 func (s *Server) logFailedLogin(c *caller, policy *auth.Policy, name string) {

@@ -230,6 +230,40 @@ func (c *cluster) aNewPasswordEndsTheStreams(node int, conn *grpc.ClientConn, to
 	require.ErrorIs(t, err, rpctypes.ErrGRPCInvalidAuthToken)
 }
 
+// When a token expires, all callers of a client log in again at the same moment.
+func TestPasswords_ABurstOfLoginsIsNotRefused(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, guard.Limits{})
+	c.addAlice()
+	port := c.ports[0]
+	conn := c.dialWithoutCertificate(0)
+	const callers = 60
+	var logins errgroup.Group
+	turn := port.cfg.Gate.Open("other", &net.TCPAddr{}, func() bool { return true })
+	defer turn.Close()
+	_, err := turn.CheckPassword(c.ctx, func() bool {
+		for range callers {
+			logins.Go(func() error { _, err := logIn(c.ctx, conn, "alice", "secret"); return err })
+		}
+		nettest.Eventually(t, "all logins wait", func() bool {
+			return c.pool(0, "logins").Waiting+c.pool(0, "streams").Waiting == callers
+		})
+		return true
+	})
+	require.NoError(t, err)
+	require.NoError(t, logins.Wait())
+
+	// From now on, the connection's calls without a token have the limits of its user.
+	port.sessions.mu.Lock()
+	server := slices.Collect(maps.Keys(port.sessions.byConn))[0]
+	port.sessions.mu.Unlock()
+	for range 1000 {
+		admitted, err := server.Admit(c.ctx, pb.Auth_Authenticate_FullMethodName)
+		require.NoError(t, err)
+		require.Nil(t, admitted.(*call).queued)
+	}
+}
+
 // A client logs in again after the error for an invalid token, but gives up after a denial.
 func TestPasswords_AChangeDuringALargeRequestIsReportedAsAnInvalidToken(t *testing.T) {
 	t.Parallel()

@@ -7,7 +7,6 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
-	health "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
@@ -28,6 +27,8 @@ type caller struct {
 	account *guard.Account // pays for the call
 	token   *string        // nil if the call has none
 	session *session       // nil unless the token has been verified
+	// tokenIssued is the time of the login in Unix milliseconds, if session is not nil.
+	tokenIssued int64
 	// response pays for the result of the call's latest read or update, until it is sent. It is nil
 	// if that result needs no more than transport.FreeBytes.
 	response *guard.Claim
@@ -84,62 +85,6 @@ func requiresMaster(ctx context.Context) bool {
 	return len(values) > 0 && values[0] == rpctypes.MetadataHasLeader
 }
 
-// call is a call that has been admitted. It implements transport.Call.
-type call struct {
-	caller
-	method  string
-	hadRole bool         // whether the caller had a role when the call was admitted
-	spare   bool         // whether the call was admitted beyond the limit
-	slot    *guard.Claim // for admission.Streams
-}
-
-// Admit implements transport.Client.
-func (c *conn) Admit(ctx context.Context, method string) (transport.Call, error) {
-	s := c.server
-	call := &call{caller: c.newCaller(ctx), method: method}
-	call.hadRole = call.hasRole()
-	call.slot = call.account.NewClaim(admission.Streams)
-	// A health check must succeed on a node that is at its limit, so each connection has a spare
-	// stream for it.
-	call.spare = !call.slot.Resize(1)
-	mayBeCheck := method == health.Health_Check_FullMethodName || method == transport.HTTPMethod
-	if call.spare && (!mayBeCheck || !c.usesSpare.CompareAndSwap(false, true)) {
-		err := rpctypes.ErrGRPCRequestTooManyRequests
-		if !call.hadRole && needsRole(method) && s.followsMaster() {
-			err = s.denial(&call.caller, method)
-		}
-		m, began := s.meters.begin(method)
-		m.end(ctx, began, err)
-		return nil, err
-	}
-	return call, nil
-}
-
-// Open implements transport.Call. The connection is busy while it has open calls, unless the client
-// has no role. Such clients could otherwise occupy all slots.
-func (c *call) Open() {
-	c.conn.calls.Add(1)
-	if c.hadRole {
-		c.conn.slot.SetBusy()
-		c.conn.lostRole.Store(false) // a later loss of the role gets a full period again
-	} else {
-		c.conn.slot.KeepIdle()
-	}
-	c.conn.scheduleRoleCheck()
-}
-
-// Close implements transport.Call.
-func (c *call) Close() {
-	c.slot.Release()
-	if c.spare {
-		c.conn.usesSpare.Store(false)
-	}
-	if c.conn.calls.Add(-1) == 0 {
-		c.conn.lostRole.Store(false) // the next call gets a full period again
-		c.conn.slot.KeepIdle()
-	}
-}
-
 // Serve implements transport.Call. It records metrics, rejects calls that cannot succeed, and converts
 // errors to etcd's status errors.
 func (c *call) Serve(ctx context.Context, stream transport.Stream, desc grpc.StreamDesc) (err error) {
@@ -153,10 +98,30 @@ func (c *call) Serve(ctx context.Context, stream transport.Stream, desc grpc.Str
 	c.began = began
 	defer stream.Finish()
 	defer c.releaseResponse()
+	if c.kind != admission.OpenEndedCall {
+		return c.serve(ctx, desc)
+	}
+	// The call would delay the stop of the node. Its client repeats it on another node.
+	untilDrain, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(s.draining, cancel)()
+	err = c.serve(untilDrain, desc)
+	if err != nil && s.draining.Err() != nil {
+		return rpctypes.ErrGRPCStopped
+	}
+	return err
+}
+
+func (c *call) serve(ctx context.Context, desc grpc.StreamDesc) error {
+	s := c.conn.server
+	if err := c.awaitSlot(ctx); err != nil {
+		return err
+	}
 	if requiresMaster(ctx) && !s.followsMaster() {
 		return rpctypes.ErrGRPCNoLeader
 	}
-	served := &serverStream{ctx: context.WithValue(ctx, callerKey{}, &c.caller), caller: &c.caller}
+	served := &serverStream{ctx: context.WithValue(ctx, callerKey{}, &c.caller), caller: &c.caller,
+		manyRequests: desc.ClientStreams}
 	if err := s.identify(served.ctx, c.method); err != nil {
 		return statusOf(s.refuse(served, c.method, err))
 	}
@@ -186,17 +151,23 @@ func (s *Server) checkRole(ctx context.Context, c *caller, method string) error 
 // serverStream is the grpc.ServerStream that a handler gets, for both protocols. It charges the
 // messages to the caller's account.
 type serverStream struct {
-	ctx    context.Context
-	caller *caller
+	ctx          context.Context
+	caller       *caller
+	manyRequests bool
 }
 
 // Context implements grpc.ServerStream.
 func (s *serverStream) Context() context.Context { return s.ctx }
 
 // RecvMsg implements grpc.ServerStream. The request is charged until the next call of RecvMsg or the
-// end of the handler.
+// end of the handler. As in etcd, each request on a stream counts as a use of the call's token.
 func (s *serverStream) RecvMsg(m any) error {
-	return s.caller.stream.Receive(s.ctx, s.caller.account, m.(proto.Message))
+	c := s.caller
+	err := c.stream.Receive(s.ctx, c.account, m.(proto.Message))
+	if err == nil && s.manyRequests && c.session != nil {
+		c.conn.server.cfg.Tokens.Use(c.user, c.tokenIssued) // an open stream continues even if its token has expired
+	}
+	return err
 }
 
 // SendMsg implements grpc.ServerStream.

@@ -28,7 +28,11 @@ type conn struct {
 	end          func()
 
 	calls     atomic.Int64 // number of calls that are open
-	usesSpare atomic.Bool  // whether one of them was admitted beyond the limit
+	longCalls atomic.Int64 // number of those that are not of kind admission.ShortCall
+	usesSpare atomic.Bool  // whether a call was admitted beyond the limit
+
+	// holder is the session whose user holds the connection's slot, or nil if the connection's own user does.
+	holder atomic.Pointer[session]
 
 	roleCheck    atomic.Pointer[time.Timer] // the latest timer for recheckRole, or nil
 	roleCheckDue atomic.Bool                // whether that timer has yet to call recheckRole
@@ -74,8 +78,13 @@ func (c *conn) slotCaller() guard.Caller {
 // AwaitTurn implements transport.Client.
 func (c *conn) AwaitTurn() error { return c.pacer.Wait(admission.RequestCost) }
 
-// Name implements transport.Client.
-func (c *conn) Name() string { return c.account.Client() }
+// Account implements transport.Client.
+func (c *conn) Account() *guard.Account {
+	if se := c.holder.Load(); se != nil {
+		return se.account
+	}
+	return c.account
+}
 
 // Context implements transport.Client.
 func (c *conn) Context() context.Context { return c.ctx }

@@ -23,12 +23,13 @@
 // # Reading order
 //
 //	server, methods                 starting and stopping, and the table of methods for both protocols
-//	listener, conn, call            detection of the protocol, connections, and the steps of every call
+//	listener, conn                  detection of the protocol, and connections
+//	admit, call                     the limits on concurrent calls, and the steps of every call
 //	identify, auth, session         tokens, password checks, and the logins of a connection
 //	kv, convert, errors             the KV service, and conversion of messages and errors
 //	store, node, reads              authorization and updates, event loop calls, linearizable reads
 //	watch, watchstream, watchround  single watchers, watch streams, and reading their events
-//	lease, cluster                  the Lease, Cluster and Maintenance services
+//	lease, keepalive, cluster       the Lease, Cluster and Maintenance services
 //	lock, lockwaiter, lockwatch     the Lock and Election services, which run the rules of package locks
 //	moveleader, unsupported         leadership transfers, and the alternatives to the missing calls
 //	snapshot                        the Snapshot call, which converts one of the node's backups

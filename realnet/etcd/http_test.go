@@ -338,7 +338,8 @@ func TestHTTP_SilentClientsAreDisconnected(t *testing.T) {
 	cfg := c.ports[0].cfg
 	cfg.Limits.HandshakeMS = 50
 	cfg.Limits.ClientStallMS = 50
-	port := &Server{cfg: cfg, node: c.ports[0].node, warnings: c.ports[0].warnings, ctx: c.ctx, end: func() {}}
+	port := &Server{cfg: cfg, node: c.ports[0].node, warnings: c.ports[0].warnings,
+		ctx: c.ctx, draining: c.ctx, end: func() {}}
 	l := nettest.Listen(t, "127.0.0.1:0")
 	port.listen([]net.Listener{l})
 	defer port.Close()

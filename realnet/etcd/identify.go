@@ -6,7 +6,6 @@ import (
 	"errors"
 	"io"
 	"strings"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -41,15 +40,8 @@ func tokenOf(ctx context.Context) *string {
 	return nil
 }
 
-// defaultTokenTTL is the same as etcd's.
-const defaultTokenTTL = 5 * time.Minute
-
-func (s *Server) tokenRules() auth.TokenRules {
-	return auth.TokenRules{Version: s.node.Status().Protocol.Version, Now: time.Now().UnixMilli(),
-		Lifetime: cmp.Or(s.cfg.TokenTTL, defaultTokenTTL).Milliseconds()}
-}
-
-// joinSession makes the user of the call's token the user of the call, if policy accepts the token.
+// joinSession makes the user of the call's token the user of the call, if policy accepts the token and it has
+// not expired.
 //
 // A token expires only for new calls. etcd's Go client does not log in again for an open stream, so it
 // would otherwise lose its watches.
@@ -57,10 +49,12 @@ func (c *caller) joinSession(policy *auth.Policy) {
 	if c.token == nil {
 		return
 	}
-	if login, valid := policy.LoginOf(*c.token, c.conn.server.tokenRules()); valid {
+	login, issued, accepted := policy.LoginOf(*c.token)
+	if accepted && c.conn.server.cfg.Tokens.Use(login.User, issued) {
 		c.session = c.conn.openSession(login)
 		c.user = login.User
 		c.account = c.session.account
+		c.tokenIssued = issued
 	}
 }
 

@@ -1,16 +1,18 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"io"
 	"math"
+	"sync"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc/lessor"
 )
@@ -43,92 +45,93 @@ func (s *Server) LeaseLeases(ctx context.Context, _ *pb.LeaseLeasesRequest) (*pb
 	return &pb.LeaseLeasesResponse{Header: s.header(result.Revision), Leases: leases}, err
 }
 
-// LeaseKeepAlive responds to each keep-alive request with the TTL of the lease, or with 0 if the
-// lease no longer exists. A transient failure ends the stream with UNAVAILABLE, so that the client
-// continues on another node.
-func (s *Server) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error {
-	for {
-		r, err := stream.Recv()
-		if errors.Is(err, io.EOF) {
-			return nil
-		} else if err != nil {
-			return err
-		}
-		// The decoded request is small. Its claim must not be held while a response waits for the client.
-		callerOf(stream.Context()).stream.TakeRequest().Release()
-		response, err := s.keepAlive(stream.Context(), r)
-		if err != nil {
-			return readError(err)
-		}
-		if err := stream.Send(response); err != nil {
-			return err
-		}
-	}
-}
-
-// keepAlive renews a lease on the master. The caller must be authorized to use the lease, because
-// otherwise any user could keep another user's lock alive indefinitely.
-func (s *Server) keepAlive(ctx context.Context, r *pb.LeaseKeepAliveRequest) (*pb.LeaseKeepAliveResponse, error) {
-	st, err := s.consult(ctx, r.ID, true)
-	return &pb.LeaseKeepAliveResponse{Header: s.header(st.Revision), ID: r.ID, TTL: st.Lease.TTL}, err
-}
-
 // LeaseTimeToLive returns the remaining lifetime of a lease in whole seconds, or -1 if the lease
 // does not exist.
 func (s *Server) LeaseTimeToLive(ctx context.Context, r *pb.LeaseTimeToLiveRequest) (*pb.LeaseTimeToLiveResponse, error) {
-	st, err := s.consult(ctx, r.ID, false)
 	var keys mvcc.Result
-	if st.Found && r.Keys {
-		keys, err = s.query(ctx, mvcc.GetLease{ID: r.ID, Keys: true}, false)
+	var keysErr error
+	var reading sync.WaitGroup
+	if r.Keys { // the read shares its round trip with the query
+		reading.Go(func() { keys, keysErr = s.query(ctx, mvcc.GetLease{ID: r.ID, Keys: true}, false) })
 	}
-	if err == nil && !st.Found || errors.Is(err, mvcc.ErrLeaseNotFound) {
+	q := &leaseQuery{id: r.ID}
+	err := s.consult(ctx, []*leaseQuery{q}, false)
+	reading.Wait()
+	if err := cmp.Or(err, q.refusal); err != nil {
+		return nil, readError(err)
+	}
+	st := q.status
+	if !st.Found || errors.Is(keysErr, mvcc.ErrLeaseNotFound) {
 		return &pb.LeaseTimeToLiveResponse{Header: s.header(st.Revision), ID: r.ID, TTL: -1}, nil
 	}
-	return &pb.LeaseTimeToLiveResponse{Header: s.header(st.Revision), ID: r.ID, TTL: int64(st.Remaining / time.Second), GrantedTTL: st.Lease.TTL,
-		Keys: each(keys.Entries, func(e mvcc.Entry) []byte { return []byte(e.Key) })}, readError(err)
+	return &pb.LeaseTimeToLiveResponse{Header: s.header(st.Revision), ID: r.ID, TTL: int64(st.Remaining / time.Second),
+		GrantedTTL: st.Lease.TTL, Keys: each(keys.Entries, func(e mvcc.Entry) []byte { return []byte(e.Key) })}, readError(keysErr)
 }
 
-// consult asks the master's lessor for the state of a lease, and renews the lease if keepAlive is
-// true. It authorizes the caller with the local view, which may be stale. If that view denies the
-// query or differs from the master's state, consult tries again with a linearizable read.
-func (s *Server) consult(ctx context.Context, id int64, keepAlive bool) (lessor.LeaseStatus, error) {
+// leaseQuery asks the master's lessor for the state of one lease.
+type leaseQuery struct {
+	id      int64
+	call    *replicaCall // the latest attempt
+	refusal error        // non-nil if the caller is not authorized
+	status  lessor.LeaseStatus
+}
+
+// consult sets the status or the refusal of each query, and renews the leases if keepAlive is true. All
+// queries share their round trips.
+//
+// It authorizes the caller with the local view, which may be stale. If that view denies a query or
+// differs from the master's state, consult repeats that query after a linearizable read.
+func (s *Server) consult(ctx context.Context, queries []*leaseQuery, keepAlive bool) error {
 	if err := s.awaitKeySpace(ctx); err != nil {
-		return lessor.LeaseStatus{}, err
+		return err
 	}
-	for serializable := true; ; serializable = false {
-		q, err := s.authorizeLeaseQuery(ctx, id, keepAlive, serializable)
+	for serializable := true; len(queries) > 0; serializable = false {
+		err := s.submitLeaseQueries(ctx, queries, keepAlive, serializable)
 		if err != nil && serializable {
 			continue
 		}
 		if err != nil {
-			return lessor.LeaseStatus{}, err
+			return err
 		}
-		status, err := s.queryLessor(ctx, q)
-		if !status.Rejected {
-			return status, err
+		var again []*leaseQuery
+		for _, q := range queries {
+			if q.refusal == nil {
+				a, err := s.awaitReplica(ctx, q.call)
+				if err != nil {
+					return err
+				}
+				q.status = lessor.DecodeStatus(a.Result.([]byte))
+			}
+			if q.refusal != nil && serializable || q.refusal == nil && q.status.Rejected {
+				again = append(again, q)
+			}
 		}
+		queries = again
 	}
+	return nil
 }
 
-func (s *Server) authorizeLeaseQuery(ctx context.Context, id int64, keepAlive, serializable bool) (lessor.Query, error) {
-	if serializable && s.node.Policy().Open() && !s.node.PolicyPending() {
-		return lessor.Query{ID: id, KeepAlive: keepAlive}, nil
+// submitLeaseQueries authorizes the queries in one view, and submits those that are not refused. The caller must be
+// authorized to use a lease, because otherwise any user could keep another user's lock alive indefinitely.
+func (s *Server) submitLeaseQueries(ctx context.Context, queries []*leaseQuery, keepAlive, serializable bool) (err error) {
+	var view *kvstore.View
+	if !serializable || !s.node.Policy().Open() || s.node.PolicyPending() {
+		view, err = s.view(ctx, serializable)
+		if err != nil {
+			return err
+		}
+		defer view.Release()
 	}
-	view, err := s.view(ctx, serializable)
-	if err != nil {
-		return lessor.Query{}, err
+	for _, q := range queries {
+		request := lessor.Query{ID: q.id, KeepAlive: keepAlive}
+		if view != nil {
+			request, q.refusal = view.LeaseQuery(callerOf(ctx).user, q.id, keepAlive)
+			request.Linearizable = !serializable
+		}
+		if q.refusal == nil {
+			encoded := request.Encode()
+			q.call = s.beginReplicaCall(func(r *replica.Replica, _ core.Time, tag any) { r.QueryLeader(encoded, tag) })
+		}
 	}
-	defer view.Release()
-	q, err := view.LeaseQuery(callerOf(ctx).user, id, keepAlive)
-	q.Linearizable = !serializable
-	return q, err
-}
-
-func (s *Server) queryLessor(ctx context.Context, q lessor.Query) (lessor.LeaseStatus, error) {
-	encoded := q.Encode()
-	a, err := s.callReplica(ctx, func(r *replica.Replica, _ core.Time, tag any) { r.QueryLeader(encoded, tag) })
-	if err != nil {
-		return lessor.LeaseStatus{}, err
-	}
-	return lessor.DecodeStatus(a.Result.([]byte)), nil
+	return nil
 }

@@ -80,9 +80,9 @@ func (s *Server) dispatch(c *conn, full bool) {
 // firstReadBytes is the most that is read from a connection before its protocol is known.
 const firstReadBytes = 2 << 10
 
-// readFirstBytes reads enough bytes to recognize the protocol.
+// readFirstBytes reads enough bytes to recognize the protocol. A stopping node does not wait for a silent client.
 func (c *conn) readFirstBytes() ([]byte, error) {
-	stop := context.AfterFunc(c.ctx, c.Evict)
+	stop := context.AfterFunc(c.server.draining, c.Evict)
 	defer stop()
 	_ = c.SetReadDeadline(time.Now().Add(c.server.cfg.Limits.HandshakeTimeout())) // any error also makes the read fail
 	buffer := make([]byte, firstReadBytes)

@@ -14,7 +14,6 @@ import (
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/client"
@@ -85,6 +84,7 @@ func TestHTTP2_RequestsShareAConnectionWithinTheLimits(t *testing.T) {
 		require.NoError(t, err)
 		require.Contains(t, line, want)
 	}
+	require.EqualValues(t, 1, conn.longCalls.Load())
 	unread := send("POST", "/v3/kv/range", strings.NewReader(`{"key":"aw=="}`))
 	require.Greater(t, c.pool(0, "medium_responses").Held, int64(1<<20))
 	require.Equal(t, http.StatusOK, status("GET", "/metrics", ""))
@@ -94,8 +94,7 @@ func TestHTTP2_RequestsShareAConnectionWithinTheLimits(t *testing.T) {
 	nettest.Eventually(t, "the calls end", func() bool { return conn.calls.Load() == 0 })
 	c.awaitAllReleased(0)
 
-	for conn.account.NewClaim(admission.Streams).Resize(1) {
-	}
+	conn.useUpCalls()
 	require.Equal(t, http.StatusTooManyRequests, status("POST", "/v3/kv/put", putJSON(1)))
 	require.Equal(t, http.StatusOK, status("GET", "/health", ""))
 }

@@ -17,8 +17,6 @@ import (
 
 // lockWaiters is the state that the Lock and Campaign calls of a node share.
 type lockWaiters struct {
-	ctx    context.Context // cancelled by Drain and Close
-	end    func()
 	active atomic.Int64 // number of calls and withdrawals in progress
 	// settled holds the Written revisions of recent calls that won, indexed by revision. It spares a
 	// repeated call the write of its key, which etcd does not perform either.
@@ -33,15 +31,14 @@ func (ws *lockWaiters) isSettled(revision int64) bool {
 	return ws.settledSlot(revision).Load() == revision
 }
 
-// retryPause is the first delay before a failed step is repeated, and the interval at which drain polls.
+// retryPause is the first delay before a failed step is repeated, and the interval at which awaitWithdrawals polls.
 const retryPause = 20 * time.Millisecond
 
 // drainTime limits how long a stopping node waits for the keys of its waiters to be deleted.
 const drainTime = 2 * time.Second
 
-// drain ends all calls that wait, and waits at most drainTime for their withdrawals.
-func (ws *lockWaiters) drain() {
-	ws.end()
+// awaitWithdrawals waits at most drainTime until the calls that Drain has ended have withdrawn their keys.
+func (ws *lockWaiters) awaitWithdrawals() {
 	for deadline := time.Now().Add(drainTime); ws.active.Load() > 0 && time.Now().Before(deadline); {
 		time.Sleep(retryPause)
 	}
@@ -52,9 +49,6 @@ func (ws *lockWaiters) drain() {
 func (s *Server) contend(ctx context.Context, w *locks.Waiter, errLost error) error {
 	s.waiters.active.Add(1)
 	defer s.waiters.active.Add(-1)
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	defer context.AfterFunc(s.waiters.ctx, cancel)()
 	err := s.awaitTurn(ctx, w, errLost)
 	if err == nil {
 		if w.Written() != 0 {
@@ -63,9 +57,6 @@ func (s *Server) contend(ctx context.Context, w *locks.Waiter, errLost error) er
 		return nil
 	}
 	s.withdraw(ctx, w)
-	if s.waiters.ctx.Err() != nil {
-		return rpctypes.ErrGRPCStopped
-	}
 	return readError(err)
 }
 

@@ -49,6 +49,7 @@ func (q *queueWatch) set(ctx context.Context, spans ...mvcc.Span) error {
 	for _, span := range spans {
 		w := &watchers.SpanWatcher{Watcher: mvcc.Watcher{Span: span}}
 		if !q.consumer.AddSpan(w, space) {
+			q.server.logTooManyWatchers(callerOf(ctx))
 			return errTooManyWaiters
 		}
 		q.watchers = append(q.watchers, w)

@@ -13,6 +13,7 @@ import (
 	health "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/gateway"
 )
 
@@ -102,8 +103,15 @@ func needsRole(method string) bool {
 	}
 }
 
-// waitsIndefinitely reports whether a call can stay open for any length of time. Every such call is
-// safe to repeat.
-func waitsIndefinitely(method string, desc grpc.StreamDesc) bool {
-	return desc.ServerStreams || method == "/v3lockpb.Lock/Lock" || method == "/v3electionpb.Election/Campaign"
+// kindOf returns how long a call of method can stay open.
+func kindOf(method string) admission.CallKind {
+	switch method {
+	case pb.Lease_LeaseKeepAlive_FullMethodName:
+		return admission.KeepAliveCall
+	case pb.Watch_Watch_FullMethodName, health.Health_Watch_FullMethodName, "/v3lockpb.Lock/Lock",
+		"/v3electionpb.Election/Campaign", "/v3electionpb.Election/Observe":
+		return admission.OpenEndedCall
+	default:
+		return admission.ShortCall
+	}
 }

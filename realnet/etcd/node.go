@@ -15,18 +15,34 @@ import (
 // done first, or has no deadline and callTimeout passes, it returns the error of a context. If the response
 // then arrives late and holds a view of the state machine, that view is released.
 func (s *Server) callReplica(ctx context.Context, call func(r *replica.Replica, now core.Time, tag any)) (replica.Response, error) {
-	responses := make(chan replica.Response, 1)
-	var settled atomic.Bool
-	err := s.node.CallReplica(call, func(a replica.Response) {
-		if settled.CompareAndSwap(false, true) {
-			responses <- a
-		} else if a.View != nil {
-			a.View.Release()
-		}
-	})
-	if err != nil {
-		return replica.Response{}, mailboxError(err)
+	return s.awaitReplica(ctx, s.beginReplicaCall(call))
+}
+
+// replicaCall is a call of the Replica whose response has not been taken.
+type replicaCall struct {
+	responses chan replica.Response // with capacity 1
+	settled   atomic.Bool           // whether the response has arrived or the caller has given up
+}
+
+// beginReplicaCall is the first half of callReplica. It does not block, so that several calls can share a round trip.
+func (s *Server) beginReplicaCall(call func(r *replica.Replica, now core.Time, tag any)) *replicaCall {
+	c := &replicaCall{responses: make(chan replica.Response, 1)}
+	if err := s.node.CallReplica(call, c.deliver); err != nil {
+		c.deliver(replica.Response{Err: mailboxError(err)})
 	}
+	return c
+}
+
+func (c *replicaCall) deliver(a replica.Response) {
+	if c.settled.CompareAndSwap(false, true) {
+		c.responses <- a
+	} else if a.View != nil {
+		a.View.Release()
+	}
+}
+
+// awaitReplica is the second half of callReplica.
+func (s *Server) awaitReplica(ctx context.Context, c *replicaCall) (_ replica.Response, err error) {
 	timer, reused := s.callTimers.Get().(*time.Timer)
 	if !reused {
 		timer = time.NewTimer(math.MaxInt64)
@@ -37,17 +53,17 @@ func (s *Server) callReplica(ctx context.Context, call func(r *replica.Replica, 
 	}
 	defer timer.Stop()
 	select {
-	case a := <-responses:
+	case a := <-c.responses:
 		return a, a.Err
 	case <-ctx.Done():
 		err = ctx.Err()
 	case <-timer.C:
 		err = context.DeadlineExceeded
 	}
-	if settled.CompareAndSwap(false, true) {
+	if c.settled.CompareAndSwap(false, true) {
 		return replica.Response{}, err
 	}
-	a := <-responses
+	a := <-c.responses
 	return a, a.Err
 }
 

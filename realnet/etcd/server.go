@@ -57,17 +57,13 @@ type Server struct {
 
 	snapshotIdleTime atomic.Int64 // the constant of that name, except in tests
 
+	draining context.Context // cancelled by Drain and Close
+	drain    func()
+
 	ctx context.Context // cancelled by Close
 	end func()
 	wg  sync.WaitGroup
 }
-
-// minStreams and maxStreams bound the number of concurrent calls per connection. RFC 9113 recommends
-// the minimum.
-const (
-	minStreams = 100
-	maxStreams = 8192
-)
 
 // Start implements backend.Start.
 func Start(cfg backend.Config, node backend.Node, listeners []net.Listener) backend.Port {
@@ -75,11 +71,11 @@ func Start(cfg backend.Config, node backend.Node, listeners []net.Listener) back
 		warnings: guard.NewWarnings(cfg.Log.With("port", "etcd"))}
 	s.snapshotIdleTime.Store(int64(snapshotIdleTime))
 	s.ctx, s.end = context.WithCancel(context.Background())
+	s.draining, s.drain = context.WithCancel(s.ctx)
 	s.passwords = newPasswordCache()
 	s.sessions.changed = make(chan struct{}, 1)
 	s.sessions.byConn = map[*conn][]*session{}
 	s.wg.Go(s.endStaleSessions)
-	s.waiters.ctx, s.waiters.end = context.WithCancel(s.ctx)
 	cfg.Watchers.ServeSpans(s.localView, max(cfg.LeasePeriod, cfg.DiskTimeout/3))
 	s.listen(listeners)
 	return s
@@ -103,7 +99,7 @@ func (s *Server) listen(listeners []net.Listener) {
 	s.h2 = h2.NewServer(h2.Config{
 		Methods:          methods.lookup,
 		HTTP:             s.http.ServeExchange,
-		MaxStreams:       s.connStreams(),
+		MaxStreams:       uint32(s.cfg.Gate.ConnCalls(admission.ShortCall)),
 		Limits:           s.cfg.EtcdLimits,
 		HandshakeTimeout: s.cfg.Limits.HandshakeTimeout(),
 		StallTime:        s.stallTime(),
@@ -124,12 +120,6 @@ func (s *Server) closeListeners() {
 	}
 }
 
-// connStreams returns the number of concurrent calls per connection. It is within the share of a
-// client that is alone, whose further calls then wait in its own queue instead of being rejected.
-func (s *Server) connStreams() uint32 {
-	return uint32(min(max(s.cfg.Gate.MaxClaim(admission.Streams)*3/4, minStreams), maxStreams))
-}
-
 // Published implements backend.Port.
 func (s *Server) Published() {
 	s.applied.publish(s.node.Reads().Applied())
@@ -141,8 +131,12 @@ func (s *Server) Drain() {
 	go s.closeListeners()
 	s.h2.Drain()
 	go func() { _ = s.http.Shutdown(s.ctx) }() // Close ends the requests that remain
-	s.waiters.drain()
+	s.drain()
+	s.waiters.awaitWithdrawals()
 }
+
+// Drained implements backend.Port.
+func (s *Server) Drained() bool { return s.connections.Load() == 0 }
 
 // Close implements backend.Port.
 func (s *Server) Close() {

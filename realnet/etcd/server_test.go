@@ -226,6 +226,35 @@ func TestWatch_ProgressComesAfterEveryEventBelowIt(t *testing.T) {
 	require.Equal(t, newest, late.next().CompactRevision)
 }
 
+func TestDrain_EndsTheStreamsAndLetsShortCallsFinish(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, guard.Limits{})
+	port := c.ports[0]
+	conn := c.dial(0, "root")
+	w := c.watch(conn)
+	w.create(&pb.WatchCreateRequest{Key: []byte("other")})
+	keepAlives, err := pb.NewLeaseClient(conn).LeaseKeepAlive(c.ctx)
+	require.NoError(t, err)
+	require.NoError(t, keepAlives.Send(&pb.LeaseKeepAliveRequest{ID: 1}))
+	_, err = keepAlives.Recv()
+	require.NoError(t, err)
+	const method = pb.KV_Put_FullMethodName
+	put, err := conn.NewStream(c.ctx, &grpc.StreamDesc{}, method)
+	require.NoError(t, err)
+	nettest.Eventually(t, "the put begins", func() bool { return port.meters[method].started.Load() > 0 })
+	c.connectObserved() // a client that sends nothing
+
+	port.Drain()
+	_, err = w.Recv()
+	require.ErrorIs(t, err, rpctypes.ErrGRPCStopped)
+	_, err = keepAlives.Recv()
+	require.ErrorIs(t, err, rpctypes.ErrGRPCStopped)
+	require.False(t, port.Drained())
+	require.NoError(t, put.SendMsg(&pb.PutRequest{Key: []byte("k")}))
+	require.NoError(t, put.RecvMsg(new(pb.PutResponse)))
+	nettest.Eventually(t, "all connections have ended", port.Drained)
+}
+
 func TestLease_TwoNewClustersIssueDifferentIDs(t *testing.T) {
 	firstID := func() int64 {
 		c := newCluster(t, 1, guard.Limits{})

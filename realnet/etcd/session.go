@@ -12,6 +12,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 
+	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 )
@@ -102,6 +103,7 @@ func (c *conn) pruneSessionsLocked() {
 	hasRole := c.hasRole()
 	pacedUser, pacedRole := c.user, c.hasRole
 	var valid []*session
+	var holding *session
 	for _, se := range s.sessions.byConn[c] {
 		if c.ctx.Err() != nil || !se.validIn(s.node.Policy()) {
 			se.end()
@@ -111,10 +113,12 @@ func (c *conn) pruneSessionsLocked() {
 		valid = append(valid, se)
 		if !hasRole && se.hasRole() {
 			hasRole = true
+			holding = se
 			holder = guard.Caller{Name: se.login.User, HasRole: func() bool { return s.node.Policy().HasRole(se.login.User) }}
 			pacedUser, pacedRole = se.login.User, se.hasRole
 		}
 	}
+	c.holder.Store(holding)
 	c.slot.Reassign(holder)
 	c.pacer.SetCaller(pacedUser, pacedRole)
 	s.sessions.byConn[c] = valid
@@ -157,7 +161,7 @@ func (s *Server) serveInSession(stream *serverStream, method string, desc grpc.S
 		return desc.Handler(s, stream)
 	}
 	outer := stream.Context()
-	endsWithSession := waitsIndefinitely(method, desc)
+	endsWithSession := desc.ServerStreams || kindOf(method) != admission.ShortCall // all these calls are safe to repeat
 	if endsWithSession {
 		ctx, cancel := context.WithCancel(outer)
 		defer cancel()

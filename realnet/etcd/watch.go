@@ -101,6 +101,7 @@ func (ws *watchStream) admit(w *watcher, r *pb.WatchCreateRequest, view *kvstore
 	case w.id != 0 && ws.watchers[w.id] != nil:
 		return reasonDuplicate
 	case !ws.consumer.AddSpan(&w.SpanWatcher, space):
+		ws.server.logTooManyWatchers(ws.caller)
 		return reasonTooMany
 	}
 	if w.id == 0 {
@@ -118,6 +119,11 @@ func (ws *watchStream) admit(w *watcher, r *pb.WatchCreateRequest, view *kvstore
 		ws.progressTicker = time.NewTicker(cmp.Or(ws.server.cfg.ProgressPeriod, defaultProgressPeriod))
 	}
 	return ""
+}
+
+func (s *Server) logTooManyWatchers(c *caller) {
+	s.warnings.Warn("refused a watch or a wait for a lock, because the node has too many watchers",
+		"client", c.account.Client(), "next", "spread the watchers over more nodes, or give the node more memory")
 }
 
 func (ws *watchStream) mayRead(view *kvstore.View, w *watcher) bool {

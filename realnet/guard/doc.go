@@ -7,5 +7,5 @@
 //	bad input -------> Warnings.Warn ------> at most one log line per cause per minute
 //	admin request ---> Audit.Record -------> one log line
 //
-// Reading order: limits, slots, gate, meter, pacer, warnings, audit, socket.
+// Reading order: limits, slots, gate, meter, pacer, login, warnings, audit, socket.
 package guard

@@ -104,6 +104,11 @@ func (g *Gate) MaxClaim(r admission.Resource) int64 {
 	return g.controller.MaxClaim(r) // capacities never change, so no lock is needed
 }
 
+// ConnCalls returns a limit on the calls of one connection. See admission.Controller.ConnCalls.
+func (g *Gate) ConnCalls(kind admission.CallKind) int64 {
+	return g.controller.ConnCalls(kind) // capacities never change, so no lock is needed
+}
+
 // Stats returns the state of the resources.
 func (g *Gate) Stats() []admission.PoolStats {
 	g.mu.Lock()
@@ -248,7 +253,7 @@ func (c *Claim) unlockAndWait(ctx context.Context) error {
 }
 
 // Resize changes the size of the claim without waiting, and reports whether it succeeded. Shrinking
-// always succeeds. Resize is also the way to acquire streams and watchers.
+// always succeeds. Resize is also the way to acquire the resources for which nothing waits.
 func (c *Claim) Resize(size int64) bool {
 	c.account.lock()
 	defer c.account.gate.unlock()

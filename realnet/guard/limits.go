@@ -18,7 +18,8 @@ type Limits struct {
 	// ConnectionsLoweredBy names the resource that made Connections lower than its configured or
 	// default value. It is empty if there is none.
 	ConnectionsLoweredBy string
-	// Streams is the number of concurrent etcd calls, in addition to the allowance of each connection.
+	// Streams is the number of concurrent open-ended etcd calls, in addition to the allowance of each connection.
+	// Other calls have further capacity (see admission.CallKind).
 	Streams int
 	// Watchers is the number of native watchers that one client may have. Each also needs one of
 	// Connections. The watchers of all ports draw on the same capacity, weighted by their cost.
@@ -63,7 +64,7 @@ const (
 	DefaultHandshakes   = 256
 	DefaultConnRequests = 256
 	DefaultConnBytes    = 64 << 20
-	DefaultClientMemory = 384 << 20
+	DefaultClientMemory = 400 << 20
 	DefaultClientStall  = 30_000 // in milliseconds
 	DefaultHandshake    = 5_000  // in milliseconds
 

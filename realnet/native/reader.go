@@ -81,6 +81,7 @@ func TLSRefusal() []byte { return wire.AppendError(nil, command.CodeNotSupported
 // consume handles all complete requests in the receive buffer. It returns false if the connection
 // must be closed.
 func (s *session) consume() bool {
+	s.confirmed = false
 	for {
 		n, err := s.scanner.Scan(s.buf[s.consumed:])
 		if err != nil {

@@ -266,10 +266,17 @@ func (s *session) consistentView() (*kvstore.View, *command.Error) {
 	if view, _, ok := b.Reads().Serve(b.Clock); ok {
 		return view.(*kvstore.View), nil
 	}
+	// A session releases its view before each write, so a pipeline of reads needs many views.
+	if s.confirmed {
+		if view, ok := b.Reads().ServeAgain(b.Clock); ok {
+			return view.(*kvstore.View), nil
+		}
+	}
 	if name, ok := s.server.checkMaster(); !ok {
 		return nil, &command.Error{Code: command.CodeNotMaster, Message: name}
 	}
 	view, _, refusal := s.requestView(&Call{session: s})
+	s.confirmed = view != nil
 	return view, refusal
 }
 

@@ -106,6 +106,9 @@ func (v *Server) checkUpdate(u command.Update) error {
 	if name, ok := v.checkMaster(); !ok {
 		return &command.Error{Code: command.CodeNotMaster, Message: name}
 	}
+	if v.draining.Err() != nil {
+		return &command.Error{Code: command.CodeMaxConnections, Message: MsgStopping}
+	}
 	return limitErr
 }
 

@@ -65,6 +65,8 @@ type Server struct {
 	warnings    *guard.Warnings
 	period      atomic.Pointer[period] // the current reporting period of the statistics
 	stopReports context.CancelFunc
+	draining    context.Context // cancelled by Drain
+	drain       context.CancelFunc
 
 	slots *guard.Slots // connection slots for regular clients
 	// operatorSlots holds extra connection slots for admin commands, which are used once the
@@ -106,7 +108,8 @@ const operatorSlots = 32
 // New returns a Server for the given listeners. It does not accept connections until Start is
 // called. The fast path is available only for listeners that are wrapped with epoll.Listen.
 func New(cfg Config, backend Backend, listeners []net.Listener) *Server {
-	return &Server{cfg: cfg, backend: backend, listeners: listeners}
+	draining, drain := context.WithCancel(context.Background())
+	return &Server{cfg: cfg, backend: backend, listeners: listeners, draining: draining, drain: drain}
 }
 
 // Start begins accepting connections in the background.
@@ -129,13 +132,35 @@ func (v *Server) Start() {
 	v.wg.Go(func() { v.reportUntil(ctx.Done()) })
 }
 
+// MsgStopping is the message with which a stopping node refuses a request that it has not executed.
+const MsgStopping = "the node is stopping"
+
+// Drain closes the listeners, ends the watches, refuses further updates, and closes the connections that wait for no
+// response. It reports whether that applies to all of them. The caller should repeat it until it does, and must
+// then call Close.
+func (v *Server) Drain() bool {
+	v.drain()
+	v.closeListeners()
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	drained := true
+	for s := range v.sessions { // order does not matter
+		drained = s.drain() && drained
+	}
+	return drained
+}
+
+func (v *Server) closeListeners() {
+	for _, l := range v.listeners {
+		_ = l.Close() // the listener may already be closed
+	}
+}
+
 // Close closes the listeners and all connections, and waits for their goroutines to exit. It must
 // be called after the node loop has stopped, so that no further responses are delivered.
 func (v *Server) Close() {
 	v.stopReports()
-	for _, l := range v.listeners {
-		_ = l.Close() // unblocks Accept
-	}
+	v.closeListeners()
 	v.mu.Lock()
 	v.closed = true
 	for s := range v.sessions { // order does not matter: all sessions are closed
@@ -222,13 +247,13 @@ func (v *Server) linger(nc net.Conn) {
 		end := time.Now().Add(lingerTime)
 		_ = nc.SetReadDeadline(end) // any error is reported by the read
 		if n, _ := io.CopyN(io.Discard, nc, lingerBytes); n == lingerBytes {
-			v.drain(nc, end)
+			v.discardInput(nc, end)
 		}
 	}
 	_ = nc.Close()
 }
 
-func (v *Server) drain(nc net.Conn, end time.Time) {
+func (v *Server) discardInput(nc net.Conn, end time.Time) {
 	if !v.drainMu.TryLock() {
 		time.Sleep(time.Until(end))
 		return

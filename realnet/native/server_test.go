@@ -219,6 +219,30 @@ func TestServer_PipelinedRequestsActInOrder(t *testing.T) {
 	}
 }
 
+func TestServer_DrainWaitsForResponsesAndReportsWhatItHasNotExecuted(t *testing.T) {
+	d := newFakeBackend(t)
+	d.hold = true
+	var v *Server
+	addr := d.serve(func(s *Server) { v = s })
+	idle, busy, pipelining := nettest.Connect(t, addr), nettest.Connect(t, addr), nettest.Connect(t, addr)
+	idle.Send(wire.AppendCommand(nil, wire.OpWhoMaster))
+	idle.Receive(wire.OpWhoMaster)
+	busy.Send(nettest.Set("k", "1"))
+	pipelining.Send(nettest.Set("k", "2"))
+	held := d.waitHeld(2)
+
+	require.False(t, v.Drain())
+	pipelining.Send(nettest.Set("k", "3"))
+	d.respond(held, nil)
+	nettest.Eventually(t, "all connections have ended", v.Drain)
+	require.Nil(t, busy.Receive(wire.OpSet).Err)
+	require.Nil(t, pipelining.Receive(wire.OpSet).Err)
+	for _, p := range []*nettest.RawClient{idle, busy, pipelining} {
+		require.Equal(t, &command.Error{Code: command.CodeMaxConnections, Message: MsgStopping}, p.Receive(wire.OpSet).Err)
+	}
+	d.waitHeld(2)
+}
+
 // Each run of consecutive reads shares one view, which is taken after the earlier updates have
 // completed. A view is never shared by a whole batch.
 func TestServer_BatchedReadsShareAViewTakenAfterEarlierUpdates(t *testing.T) {

@@ -73,6 +73,8 @@ type readerState struct {
 	batchBytes int
 	steps      int            // units of work done since the reader last yielded the processor
 	reads      []wire.Request // reads that will be served together
+	// confirmed is true if a quorum has confirmed this node as master since the last byte in buf arrived.
+	confirmed bool
 	// replies buffers the encoded responses that the reader goroutine writes itself. These are all
 	// responses except those to submitted updates.
 	replies       []byte
@@ -120,16 +122,30 @@ func (s *session) killLocked() {
 	s.cond.Broadcast()
 }
 
-// evict closes the connection to free its slot for a new client. An idle client is first sent a
-// "too many clients" error, which it reads as the response to its next request. That request is
-// never executed, even if it is already in transit.
+// evict closes the connection to free its slot for a new client.
 func (s *session) evict() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.receiving && s.queued == 0 && !s.dead && !s.ending {
-		guard.WriteLast(s.nc, wire.AppendError(nil, command.CodeMaxConnections, wire.MsgTooMany))
-	}
+	s.dismissLocked(wire.MsgTooMany)
 	s.killLocked()
+}
+
+// dismissLocked closes the connection if it is idle. The client is first sent a "too many clients"
+// error with the given message, which it reads as the response to its next request. That request is
+// never executed, even if it is already in transit. s.mu must be held.
+func (s *session) dismissLocked(message string) {
+	if s.receiving && s.queued == 0 && !s.dead && !s.ending {
+		guard.WriteLast(s.nc, wire.AppendError(nil, command.CodeMaxConnections, message))
+		s.killLocked()
+	}
+}
+
+// drain closes the connection if it is idle, and reports whether the client has been sent all its responses.
+func (s *session) drain() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.dismissLocked(MsgStopping)
+	return s.dead || s.ending
 }
 
 // dropResponses releases the unsent responses of a closed connection and the memory reserved for

@@ -30,6 +30,7 @@ func (s *session) serveWatch(r *wire.Request) bool {
 	s.replies = nil
 	s.slot.SetBusy() // a watching connection is never idle
 	s.server.wg.Go(s.awaitEnd)
+	defer context.AfterFunc(s.server.draining, s.kill)() // the client resumes on another node
 	if err := w.run(s.sendMessage); codeOf(err) != command.CodeOK {
 		s.failWatch(err)
 	}

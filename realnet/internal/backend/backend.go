@@ -36,10 +36,12 @@ type Port interface {
 	Stats() Stats
 	// Probes returns a new mux that serves only etcd's health checks, to every caller.
 	Probes() *http.ServeMux
-	// Drain closes the listeners and asks the clients to send new calls to other nodes. Calls in
-	// flight continue, except those that wait for a lock. Drain blocks for a short time while their
-	// keys are deleted, and must be followed by Close.
+	// Drain closes the listeners and asks the clients to send new calls to other nodes. It ends the
+	// watches, the keep-alive streams and the waits for locks, and lets the other calls finish. Drain blocks
+	// for a short time while the keys of the waiters are deleted, and must be followed by Close.
 	Drain()
+	// Drained reports whether all calls and connections have ended after Drain.
+	Drained() bool
 	// Close closes the listeners, cancels all calls and waits for them to return.
 	Close()
 }
@@ -83,8 +85,8 @@ type Config struct {
 	// ProgressPeriod is the interval between progress notifications to idle watchers. Zero selects
 	// the default.
 	ProgressPeriod time.Duration
-	// TokenTTL is the time after which the token of a login expires. Zero selects the default.
-	TokenTTL time.Duration
+	// Tokens decides which login tokens have expired.
+	Tokens *guard.Tokens
 	// EtcdLimits limits a single request.
 	EtcdLimits etcdlimits.Options
 	// MasterEnables is true if the master enables the etcd key space without a command.

@@ -328,7 +328,7 @@ func (v *verifier) checkError(x *exchange) {
 
 // acceptedIn reports whether the token of x is valid in s. It returns true if x has no token.
 func (x *exchange) acceptedIn(s state) bool {
-	_, valid := s.Policy().LoginOf(x.token, auth.TokenRules{Lifetime: 1 << 62}) // no run outlasts a token
+	_, _, valid := s.Policy().LoginOf(x.token) // no run outlasts a token
 	return x.token == "" || valid
 }
 

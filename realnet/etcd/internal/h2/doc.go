@@ -14,9 +14,10 @@
 // # Memory
 //
 // Every stream is admitted as a call, and counts until its handler has returned and its responses have
-// been written or dropped. Its window opens beyond streamWindowBytes only when the memory for a request has
-// been granted. It keeps the claim for a response until the writer has taken the last byte. Frames that
-// belong to no admitted stream wait in a small buffer, and the reader pauses while that buffer is full.
+// been written or dropped. Its window opens beyond the initial size only when the memory for a request has
+// been granted, and the connection pays for large initial windows (see window.go). A stream keeps the claim for a
+// response until the writer has taken the last byte. Frames that belong to no admitted stream wait in a small
+// buffer, and the reader pauses while that buffer is full.
 //
 // # Reading order
 //
@@ -24,7 +25,9 @@
 //	reader  incoming frames
 //	conn    the life of a connection, and routing and admitting a request
 //	writer  outgoing frames, and the client's windows
-//	stream  the state and the receive window of a stream
+//	stream  the state of a stream
+//	window  the server's windows, and the memory for input that has not been admitted
+//	goaway  the end of a connection
 //	grpc    the headers, messages and status of a gRPC call
 //	http    any other request
 //	codec   protobuf and gzip in bounded memory

@@ -4,9 +4,11 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"math"
 	"net"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 
@@ -14,6 +16,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.uber.org/goleak"
 	"golang.org/x/net/http2"
+	"golang.org/x/net/http2/hpack"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/transport"
@@ -114,20 +117,65 @@ func TestFrames_ARequestIsReassembledFromSplitAndPaddedFrames(t *testing.T) {
 	}
 }
 
-func TestFrames_OnlyTheFirst64KiBMayExceedTheStreamWindow(t *testing.T) {
+func TestFrames_OversizedMetadataIsRefusedWithAStatusOfGRPC(t *testing.T) {
 	t.Parallel()
 	p := newPort(t)
-	raw, _ := p.dial()
-	put := func(stream uint32, size int) (frames []byte) {
-		frames = callHeaders(stream, pb.KV_Put_FullMethodName)
-		for piece := range slices.Chunk(raw.Message(&pb.PutRequest{Key: []byte("k"), Value: make([]byte, size)}), maxFrameBytes) {
-			frames = append(frames, frame(dataFrame, 0, stream, piece)...)
-		}
-		return append(frames, frame(dataFrame, endStreamFlag, stream, nil)...)
+	raw := newRawPeer(p)
+	for i, size := range []int{9_000, 20_000} {
+		id := uint32(2*i + 1)
+		raw.beginCall(id, pb.KV_Put_FullMethodName, hpack.HeaderField{Name: "large", Value: strings.Repeat("~", size)})
+		require.Equal(t, "8", raw.awaitStatus(id), "RESOURCE_EXHAUSTED")
 	}
-	raw.Send(put(1, 60_000))
-	raw.Await(dataFrame, 1)
-	_, _ = raw.Write(put(3, 60_000)) // the server may close the connection before the end
+	p.AwaitAllReleased()
+}
+
+func TestFrames_DataAfterTheEndOfARequestIsAnErrorUnlessTheServerHasResetIt(t *testing.T) {
+	t.Parallel()
+	raw := newRawPeer(newPort(t))
+	raw.Send(callHeaders(1, pb.KV_Put_FullMethodName, [2]string{"grpc-timeout", "malformed"}))
+	require.Equal(t, http2.ErrCodeNo, await[*http2.RSTStreamFrame](raw).ErrCode)
+	raw.Call(3, pb.KV_Range_FullMethodName, &pb.RangeRequest{})
+	require.Equal(t, "0", raw.awaitStatus(3))
+	raw.Send(frame(dataFrame, 0, 1, []byte("late")), frame(dataFrame, 0, 3, []byte("late")))
+	reset := await[*http2.RSTStreamFrame](raw)
+	require.EqualValues(t, 3, reset.StreamID)
+	require.Equal(t, http2.ErrCodeStreamClosed, reset.ErrCode)
+}
+
+func TestFrames_AViolationIsReportedWithGOAWAY(t *testing.T) {
+	t.Parallel()
+	p := newPort(t)
+	for code, violation := range map[http2.ErrCode][]byte{
+		http2.ErrCodeProtocol:    frame(dataFrame, 0, 3, nil),
+		http2.ErrCodeFrameSize:   frame(dataFrame, 0, 1, make([]byte, maxFrameBytes+1)),
+		http2.ErrCodeFlowControl: appendFrame(nil, http2.FrameWindowUpdate, 0, math.MaxInt32),
+	} {
+		raw := newRawPeer(p)
+		raw.Send(callHeaders(1, pb.KV_Put_FullMethodName), violation)
+		goAway := await[*http2.GoAwayFrame](raw)
+		require.Equal(t, code, goAway.ErrCode)
+		require.EqualValues(t, 1, goAway.LastStreamID)
+		requireClosed(t, raw)
+		require.NoError(t, raw.Close())
+	}
+	p.AwaitAllReleased()
+}
+
+func TestDrain_ServesTheCallsInFlightAndRefusesLaterOnes(t *testing.T) {
+	t.Parallel()
+	p := newPort(t)
+	raw := newRawPeer(p)
+	raw.Send(callHeaders(1, pb.KV_Range_FullMethodName), frame(pingFrame, 0, 0, make([]byte, 8)))
+	await[*http2.PingFrame](raw)
+	raw.server.server.Drain()
+	require.EqualValues(t, maxStreamID, await[*http2.GoAwayFrame](raw).LastStreamID)
+	require.NoError(t, raw.framer.WritePing(true, await[*http2.PingFrame](raw).Data))
+	require.EqualValues(t, 1, await[*http2.GoAwayFrame](raw).LastStreamID)
+
+	raw.Call(3, pb.KV_Range_FullMethodName, &pb.RangeRequest{})
+	require.Equal(t, http2.ErrCodeRefusedStream, await[*http2.RSTStreamFrame](raw).ErrCode)
+	raw.Send(frame(dataFrame, endStreamFlag, 1, raw.Message(&pb.RangeRequest{})))
+	require.Equal(t, "0", raw.awaitStatus(1))
 	requireClosed(t, raw)
 	p.AwaitAllReleased()
 }

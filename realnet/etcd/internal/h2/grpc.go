@@ -44,6 +44,9 @@ var (
 	errManyRequests = status.Error(codes.Internal, "arakoon: the method takes only one request")
 	errBadTimeout   = status.Error(codes.Internal, "arakoon: malformed grpc-timeout")
 
+	errLargeMetadata = status.Errorf(codes.ResourceExhausted,
+		"arakoon: the request was not executed, because its metadata exceeds %d bytes", transport.MaxHeaderBytes)
+
 	grpcHeader = header{{Name: ":status", Value: "200"}, {Name: "content-type", Value: grpcContentType}}
 	okTrailer  = header{{Name: "grpc-status", Value: "0"}}
 )
@@ -226,13 +229,13 @@ func (st *stream) awaitBody(ctx context.Context, size int, claim *guard.Claim, o
 		return nil, st.err
 	}
 	arrived := st.early[messagePrefixBytes:]
-	st.early = nil
 	if len(arrived) < size {
 		st.body = append(make([]byte, 0, size), arrived...)
-		st.refillWindowLocked()
+		st.setEarlyLocked(nil)
+		st.expectLocked()
 	} else {
 		st.body = arrived[:size:size]
-		st.early = arrived[size:]
+		st.setEarlyLocked(arrived[size:])
 	}
 	done := func() bool { return st.ended || st.missingLocked() == 0 && (!only || len(st.early) > 0) }
 	if !done() {
@@ -251,9 +254,7 @@ func (st *stream) awaitBody(ctx context.Context, size int, claim *guard.Claim, o
 	switch {
 	case len(body) < size:
 		return nil, errTruncated
-	case len(st.early) == 0:
-		st.early = nil // an idle stream keeps no buffer
-	case only:
+	case only && len(st.early) > 0:
 		return nil, errManyRequests
 	}
 	return body, nil

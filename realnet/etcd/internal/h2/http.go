@@ -45,7 +45,7 @@ func (st *stream) admitHTTP(f *http2.MetaHeadersFrame) (refusal header) {
 	if err != nil {
 		return statusHeader(http.StatusTooManyRequests)
 	}
-	st.ctx, st.cancel = context.WithCancel(ctx)
+	st.ctx, st.cancel = context.WithCancel(transport.WithinExchange(ctx))
 	e := &exchange{stream: st, request: r.WithContext(st.ctx), fields: http.Header{},
 		wantsContinue: strings.EqualFold(r.Header.Get("Expect"), "100-continue")}
 	e.request.RemoteAddr = st.conn.socket.RemoteAddr().String()
@@ -99,10 +99,7 @@ func (e *exchange) Read(b []byte) (int, error) {
 		return 0, io.EOF
 	}
 	n := copy(b, e.early)
-	e.early = e.early[n:]
-	if len(e.early) == 0 {
-		e.early = nil // an idle stream keeps no buffer
-	}
+	e.setEarlyLocked(e.early[n:])
 	e.read += int64(n)
 	e.expected = max(e.expected-n, 0)
 	return n, nil
@@ -146,6 +143,7 @@ func (e *exchange) Expect(n int) {
 	e.conn.mu.Lock()
 	defer e.conn.mu.Unlock()
 	e.expected = n
+	e.expectLocked()
 }
 
 // EnableFullDuplex is for http.ResponseController. A stream is always full duplex.

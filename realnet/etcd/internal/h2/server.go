@@ -61,7 +61,8 @@ func (s *Server) Serve(socket net.Conn, first []byte, client transport.Client) {
 	s.newConn(socket, first, client).serve()
 }
 
-// Drain asks all clients to send their next requests elsewhere. It does not block.
+// Drain asks all clients to send their next requests elsewhere, and ends each connection once its calls have
+// finished. It does not block.
 func (s *Server) Drain() { s.drain() }
 
 // Close ends the pooled goroutines. All calls of Serve must have returned.

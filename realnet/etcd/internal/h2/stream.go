@@ -28,10 +28,9 @@ type stream struct {
 	closed bool  // whether the responses have been written or dropped
 	err    error // set when the handler can no longer use the stream
 
-	// window is the amount that the client may still send. The sum of window and len(early) exceeds
-	// streamWindowBytes only by expected and the missing part of body.
-	window     int
-	early      []byte       // received bytes that the handler has not taken
+	granted    int          // our window updates minus the data that has been received
+	early      []byte       // received bytes that the handler has not taken, changed only by setEarlyLocked
+	excess     int          // memory of early beyond narrowWindowBytes
 	expected   int          // bytes of an HTTP body for which the handler holds a claim
 	body       []byte       // admitted gRPC request, which is complete when its length reaches its capacity
 	receiving  *guard.Claim // pays for body
@@ -117,7 +116,7 @@ func (st *stream) serve() {
 
 func (st *stream) stopReadingLocked() {
 	st.discarding = true
-	st.early = nil
+	st.setEarlyLocked(nil)
 	st.body = nil
 	st.readable.raise()
 }
@@ -141,6 +140,9 @@ func (st *stream) closeLocked() {
 	st.unsent = nil
 	st.moveToLocked(nil)
 	delete(st.conn.streams, st.id)
+	if st.conn.refusing {
+		st.conn.writer.wake.raise() // the connection may be finished
+	}
 	if st.served {
 		st.call.Close()
 	}
@@ -174,7 +176,7 @@ func (st *stream) deliverLocked(payload []byte) {
 		st.body = append(st.body, payload[:n]...)
 		st.receiving.Moved(n)
 	}
-	st.early = append(st.early, payload[n:]...)
+	st.setEarlyLocked(append(st.early, payload[n:]...))
 	if st.missingLocked() == 0 {
 		st.readable.raise()
 	}
@@ -185,17 +187,4 @@ func (st *stream) missingLocked() int { return cap(st.body) - len(st.body) }
 func (st *stream) endRequestsLocked() {
 	st.ended = true
 	st.readable.raise()
-}
-
-// refillWindowLocked lets the client send the rest of the admitted request, and streamWindowBytes
-// beyond it. It omits updates that the client does not need yet.
-func (st *stream) refillWindowLocked() {
-	missing := st.missingLocked() + st.expected
-	if st.ended || st.discarding || missing > 0 && st.window >= missing+maxPaddingBytes {
-		return
-	}
-	if increment := missing + streamWindowBytes - len(st.early) - st.window; increment >= streamWindowBytes/4 {
-		st.window += increment
-		st.conn.writer.send(http2.FrameWindowUpdate, st.id, uint32(increment))
-	}
 }

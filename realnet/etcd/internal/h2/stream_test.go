@@ -169,14 +169,12 @@ func TestStream_CountsUntilItsHandlerHasReturned(t *testing.T) {
 	p.AwaitAllReleased()
 }
 
-func TestHTTP_AnUnreadResponseIsResetAndADrainingConnectionStillServes(t *testing.T) {
+func TestHTTP_AnUnreadResponseIsReset(t *testing.T) {
 	t.Parallel()
 	cfg := testConfig
 	cfg.StallTime = time.Millisecond
 	p := newPortWith(t, cfg)
-	raw, conn := p.dial()
-	conn.server.Drain()
-	raw.Await(byte(http2.FrameGoAway), 0)
+	raw, _ := p.dial()
 	noWindow := frame(settingsFrame, 0, 0, []byte{0, 4, 0, 0, 0, 0})
 	raw.Send(noWindow, postHeaders(1, ""), frame(dataFrame, endStreamFlag, 1, []byte("a")))
 	raw.Await(resetFrame, 1)

@@ -53,13 +53,18 @@ func (w *frameWriter) init(maxStreams uint32) {
 	w.window = defaultWindowBytes
 	w.initialWindow = defaultWindowBytes
 	w.encoder = hpack.NewEncoder(&w.block)
-	var settings bytes.Buffer
-	_ = http2.NewFramer(&settings, nil).WriteSettings( // a buffer cannot fail
+	w.sendSettings(
 		http2.Setting{ID: http2.SettingMaxConcurrentStreams, Val: maxStreams},
 		http2.Setting{ID: http2.SettingMaxHeaderListSize, Val: transport.MaxHeaderBytes},
-		http2.Setting{ID: http2.SettingInitialWindowSize, Val: streamWindowBytes})
-	w.control = settings.Bytes()
-	w.send(http2.FrameWindowUpdate, 0, connWindowBytes-defaultWindowBytes)
+		http2.Setting{ID: http2.SettingInitialWindowSize, Val: wideWindowBytes})
+	w.send(http2.FrameWindowUpdate, 0, freeWindowBytes-defaultWindowBytes)
+}
+
+func (w *frameWriter) sendSettings(settings ...http2.Setting) {
+	var frame bytes.Buffer
+	_ = http2.NewFramer(&frame, nil).WriteSettings(settings...) // a buffer cannot fail
+	w.control = append(w.control, frame.Bytes()...)
+	w.wake.raise()
 }
 
 func appendFrameHeader(b []byte, length int, kind http2.FrameType, flags http2.Flags, stream uint32) []byte {
@@ -127,16 +132,10 @@ func (c *conn) resumeStreams() {
 	}
 }
 
-// goAway asks the client to begin no more requests. Those that are already in flight are still served.
-func (c *conn) goAway() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.writer.send(http2.FrameGoAway, 0, maxStreamID, uint32(http2.ErrCodeNo))
-}
-
 // resetLocked ends a stream with an error, and drops its responses.
 func (c *conn) resetLocked(id uint32, code http2.ErrCode) {
 	c.writer.send(http2.FrameRSTStream, id, uint32(code))
+	c.lastReset = max(c.lastReset, id)
 	if st := c.streams[id]; st != nil {
 		st.closeLocked()
 	}
@@ -144,6 +143,7 @@ func (c *conn) resetLocked(id uint32, code http2.ErrCode) {
 
 // writeFrames writes until the connection is closed.
 func (c *conn) writeFrames() {
+	ended := false // whether endOutput has been called, after which frames are dropped
 	for ctx := c.client.Context(); ctx.Err() == nil; {
 		<-c.writer.wake.c
 		buffer := bulkBuffers.Get().(*[bulkBufferBytes]byte)
@@ -153,12 +153,16 @@ func (c *conn) writeFrames() {
 			batch = c.fill(batch)
 		}
 		// Closing a connection cancels its calls. The client must see a lost connection instead of their status.
-		if len(batch) > 0 && ctx.Err() == nil {
+		if len(batch) > 0 && ctx.Err() == nil && !ended {
 			if _, err := c.socket.Write(batch); err != nil {
 				c.client.Evict()
 			}
 		}
 		bulkBuffers.Put(buffer)
+		if !ended && c.finished() {
+			ended = true
+			c.endOutput()
+		}
 	}
 }
 
@@ -275,6 +279,7 @@ func (st *stream) appendEndLocked(b []byte, trailer header) []byte {
 	}
 	if !st.ended { // ask the client to stop sending (RFC 9113, section 8.1)
 		b = appendFrame(b, http2.FrameRSTStream, st.id, uint32(http2.ErrCodeNo))
+		st.conn.lastReset = max(st.conn.lastReset, st.id)
 	}
 	return b
 }

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"context"
 	"net"
 	"net/http"
 	"strings"
@@ -14,6 +15,21 @@ import (
 // HTTPMethod is the name under which the stream of an Exchange is admitted. That call is opened and closed, but not
 // served. It bounds the number of requests, as the connection slots do for HTTP/1.
 const HTTPMethod = "/arakoon.HTTP/Request"
+
+type exchangeKey struct{}
+
+// WithinExchange marks the context of a request that has been admitted as HTTPMethod.
+func WithinExchange(ctx context.Context) context.Context {
+	return context.WithValue(ctx, exchangeKey{}, true)
+}
+
+// SlotsOf returns how often the call with the given context counts against the limits on concurrent calls.
+func SlotsOf(ctx context.Context) int64 {
+	if ctx.Value(exchangeKey{}) != nil {
+		return 2
+	}
+	return 1
+}
 
 // Exchange is an HTTP/2 stream that package h2 passes to package gateway. The methods that it adds to
 // those of net/http are safe for concurrent use, and do not block.

@@ -30,10 +30,10 @@ type Client interface {
 	// role. If it returns an error, the socket is closed.
 	AwaitTurn() error
 	// Admit identifies the caller from the gRPC metadata in ctx, and counts the call against the
-	// limit on concurrent calls. The error is a gRPC status.
+	// limits on concurrent calls. It does not block: at a limit, Call.Serve waits. The error is a gRPC status.
 	Admit(ctx context.Context, method string) (Call, error)
-	// Name identifies the client in log messages.
-	Name() string
+	// Account returns the account that pays for the connection itself. It can change when the client logs in.
+	Account() *guard.Account
 	// Context returns a context that is cancelled when the socket is closed.
 	Context() context.Context
 	// SetIdle records that the connection has begun to wait for another request.

@@ -4,6 +4,7 @@ package transporttest
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"net"
 	"slices"
@@ -34,6 +35,7 @@ type Port struct {
 	newConn  NewConn
 	accepted chan net.Conn
 	calls    atomic.Int64 // number of open calls
+	conns    atomic.Int64 // number of open connections
 }
 
 // NewConn is the method of that name of a protocol's server.
@@ -61,6 +63,8 @@ func (p *Port) Accept() (net.Conn, error) {
 	}
 	c := &client{port: p, socket: socket, account: p.gate.Open("root", socket.RemoteAddr(), func() bool { return true })}
 	c.ctx, c.end = context.WithCancel(context.Background())
+	p.conns.Add(1)
+	context.AfterFunc(c.ctx, func() { p.conns.Add(-1) })
 	conn := p.newConn(socket, nil, c)
 	p.accepted <- conn
 	return conn, nil
@@ -83,13 +87,32 @@ func (p *Port) Held(pool string) int64 {
 	return all[slices.IndexFunc(all, func(s admission.PoolStats) bool { return s.Name == pool })].Held
 }
 
+// Exhaust lets other clients take claims of the given size until no more are granted.
+func (p *Port) Exhaust(r admission.Resource, size int64) (release func()) {
+	var claims []*guard.Claim
+	for granted := true; granted; {
+		account := p.gate.Open(fmt.Sprint("other", len(claims)), &net.TCPAddr{}, func() bool { return true })
+		claims = append(claims, account.NewClaim(r))
+		granted = claims[len(claims)-1].Resize(size)
+		account.Close()
+	}
+	return func() {
+		for _, claim := range claims {
+			claim.Release()
+		}
+	}
+}
+
 // Calls returns the number of open calls.
 func (p *Port) Calls() int64 { return p.calls.Load() }
 
-// AwaitAllReleased waits until all calls are closed and all claims are released.
+// AwaitAllReleased waits until all calls are closed and all claims are released, except those with which open
+// connections pay for their windows.
 func (p *Port) AwaitAllReleased() {
 	p.t.Helper()
-	inUse := func(s admission.PoolStats) bool { return s.Held > 0 || s.Waiting > 0 }
+	inUse := func(s admission.PoolStats) bool {
+		return s.Held > 0 && (s.Name != "windows" || p.conns.Load() == 0) || s.Waiting > 0
+	}
 	nettest.Eventually(p.t, "all calls are closed and all claims are released", func() bool {
 		return p.calls.Load() == 0 && !slices.ContainsFunc(p.gate.Stats(), inUse)
 	})
@@ -108,7 +131,7 @@ func (c *client) Admit(_ context.Context, method string) (transport.Call, error)
 	return call{c, method}, nil
 }
 
-func (c *client) Name() string             { return c.account.Client() }
+func (c *client) Account() *guard.Account  { return c.account }
 func (c *client) Context() context.Context { return c.ctx }
 func (c *client) AwaitTurn() error         { return nil }
 func (c *client) SetIdle()                 {}

@@ -1,0 +1,69 @@
+package auth
+
+import (
+	"maps"
+	"time"
+
+	"github.com/openvstorage/arakoon-go/core"
+)
+
+const (
+	// useResolution is the age of a token from which its uses are recorded, so that a client that logs in for every
+	// request costs no memory. Every token lasts that much longer to make up for it.
+	useResolution = time.Second
+	// maxUsedTokens is the number of tokens of one user whose uses are recorded. Further tokens expire as if they
+	// had never been used.
+	maxUsedTokens = 1 << 16
+)
+
+// TokenUses decides which tokens have expired on one node. A token's lifetime counts from its last use on that node,
+// or else from the login. etcd's default tokens behave in the same way, and several of its clients rely on that and
+// never log in again.
+//
+// The uses are not replicated, and a restart forgets them. A TokenUses is not safe for concurrent use.
+type TokenUses struct {
+	Lifetime time.Duration
+
+	lastUse map[string]map[int64]core.Time // by user, and then by the time of the login
+	sweepAt core.Time                      // time at which to forget the tokens that have expired
+}
+
+// Use reports whether a token has not expired, and extends it if so. The token must have been verified with
+// Policy.LoginOf, which also returns user and issued.
+//
+// wall is the node's wall clock in Unix milliseconds, and now its monotonic clock. The wall clock matters only until
+// the first recorded use. A token from a node whose clock is ahead is accepted if the difference is less than
+// the lifetime.
+func (u *TokenUses) Use(user string, issued, wall int64, now core.Time) bool {
+	lifetime := u.Lifetime + useResolution
+	if now >= u.sweepAt {
+		u.sweep(now.Add(-lifetime))
+		u.sweepAt = now.Add(lifetime)
+	}
+	tokens := u.lastUse[user]
+	last, recorded := tokens[issued]
+	age := max(wall-issued, issued-wall)
+	switch {
+	case recorded && now.Sub(last) < lifetime:
+	case age >= lifetime.Milliseconds():
+		return false
+	case age < useResolution.Milliseconds() || len(tokens) >= maxUsedTokens:
+		return true
+	case tokens == nil:
+		tokens = map[int64]core.Time{}
+		u.lastUse[user] = tokens
+	}
+	tokens[issued] = now
+	return true
+}
+
+// sweep forgets the tokens that have not been used after the given time.
+func (u *TokenUses) sweep(usedBy core.Time) {
+	if u.lastUse == nil {
+		u.lastUse = map[string]map[int64]core.Time{}
+	}
+	maps.DeleteFunc(u.lastUse, func(_ string, tokens map[int64]core.Time) bool {
+		maps.DeleteFunc(tokens, func(_ int64, last core.Time) bool { return last <= usedBy })
+		return len(tokens) == 0
+	})
+}
