@@ -94,7 +94,7 @@ func (r *Replica) listActivities() []activity {
 		&r.sessions,                         // reports the refusals of all earlier activities to the origins
 		&r.indexReads,
 		&r.freshness,
-		&r.replay, // follows freshness, because a current state ends the replay
+		&r.replay, // follows indexReads and freshness, which may end the replay
 		&r.reader, // follows indexReads and replay, which may allow a read to be served
 	}
 }

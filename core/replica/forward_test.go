@@ -293,38 +293,6 @@ func TestForward_WaitsForNoTimer(t *testing.T) {
 	}
 }
 
-func TestReplay_ARestartedNodeServesNothingOlderThanBefore(t *testing.T) {
-	b, master, followers := newForwardingBench(t, 3)
-	k := followers[0]
-	b.submit(master, "committed")
-	seen := b.await(b.forward(k, "applied, but its commit index is not on disk")).Instance
-	b.kill(k)
-	b.drops = func(env core.Envelope) bool { return int(env.To) == k }
-	b.open(k)
-	b.hold[k] = true
-	require.Less(t, b.nodes[k].replay.through, seen)
-	b.nodes[k].ReadLocal("read")
-	b.pass(100 * time.Millisecond)
-	b.hold[k] = false
-	b.pass(100 * time.Millisecond)
-	_, _, served := b.nodes[k].Reads().Local()
-	require.False(t, served || b.responded("read"))
-	b.drops = nil
-	require.Equal(t, seen, b.await("read").Instance)
-}
-
-func TestReplay_ANodeWithoutAMasterServesItsCommittedState(t *testing.T) {
-	b, master, followers := newForwardingBench(t, 3)
-	committed := b.submit(master, "committed").Instance
-	b.await(b.forward(followers[0], "last"))
-	for k := range b.nodes {
-		b.kill(k)
-	}
-	b.open(followers[0])
-	b.nodes[followers[0]].ReadLocal("read")
-	require.Equal(t, committed, b.await("read").Instance)
-}
-
 // passWithSlowSyncs runs the cluster for d. A sync on node k takes syncTime(k), and every node
 // receives an update ten times per second.
 func (b *bench) passWithSlowSyncs(d time.Duration, syncTime func(k int) time.Duration) {

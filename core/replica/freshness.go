@@ -20,7 +20,7 @@ type Freshness struct {
 	Last core.Instance
 	// Until is the time at which the published state becomes stale. It advances when the node
 	// receives a message from a master and applies the entries chosen up to that point. It is 0
-	// while the state is not readable.
+	// while the state is not readable, and while Replica.Replaying reports true.
 	Until core.Time
 	// Mismatches is the number of times that this node's state digest has failed a comparison with
 	// its peers. If it increases, data read earlier may have been wrong.
@@ -86,7 +86,9 @@ func (f *freshness) tick(core.Time) {
 	f.observe(f.r.node, f.r.applier.applied)
 	next := Freshness{Cluster: f.r.node.Cluster(), Applied: f.r.applier.applied, Commit: f.r.node.Commit(),
 		Last: f.r.node.Last(), Mismatches: f.r.divergence.doubts, LeasePeriod: f.r.cfg.Core.LeasePeriod}
-	next.Until = f.freshUntil()
+	if !f.r.Replaying() {
+		next.Until = f.freshUntil()
+	}
 	if old := f.r.reads.freshness.Load(); old == nil || *old != next {
 		f.r.reads.freshness.Store(new(next))
 	}

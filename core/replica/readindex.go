@@ -120,8 +120,9 @@ func (x *indexReads) due(now core.Time) core.Time { return max(now, x.askDue()) 
 // request is in flight at a time, so all reads that arrive in the meantime share the next one.
 func (x *indexReads) askDue() core.Time {
 	master := x.r.destination()
+	needed := len(x.asking) > 0 || x.r.replay.needsIndex() || x.r.Leads() && !x.r.node.Confirmed(x.wanted, 0)
 	switch {
-	case master == core.NoSeat, len(x.asking) == 0 && (!x.r.Leads() || x.r.node.Confirmed(x.wanted, 0)):
+	case master == core.NoSeat, !needed:
 		return core.Never
 	case x.answered == x.asked || master != x.master:
 		return 0
@@ -197,7 +198,10 @@ func (x *indexReads) onReadIndexReply(m *core.ReadIndexReply) {
 	for k := len(x.applying) - 1; k >= 0 && m.Number > x.answered && x.applying[k].index > m.Commit; k-- {
 		x.applying[k].index = m.Commit
 	}
-	x.answered = max(x.answered, m.Number)
+	if m.Number > x.answered {
+		x.answered = m.Number
+		x.r.replay.noteIndex(m.Commit)
+	}
 	covered := 0
 	for ; covered < len(x.asking) && x.asking[covered].number <= m.Number; covered++ {
 		x.asking[covered].index = m.Commit

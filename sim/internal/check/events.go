@@ -64,6 +64,7 @@ func (c *Checker) Started(of *cluster.Node) {
 	n.checkOwnDisk()
 	commit := n.checkRestart()
 	n.reads.recoveredCommit = commit
+	n.noteRestart()
 	n.checkRecovered("its disk")
 	n.recordDurable()
 	c.w.Report(n.Truth.Commits.Observed(n.Seat, commit))
@@ -176,6 +177,7 @@ func (c *Checker) Traced(of *cluster.Node, e *core.Event) {
 		return
 	}
 	n.checkAction(e)
+	n.restartReads.Traced(e)
 	switch e.Action {
 	case core.ActStart:
 		c.liveness.noteCampaign(n)
@@ -200,6 +202,7 @@ func (c *Checker) Traced(of *cluster.Node, e *core.Event) {
 func (c *Checker) Flushed(of *cluster.Node, inputs []cluster.Input, out *replica.Output) {
 	n := c.node(of)
 	n.noteQueueAdvances()
+	n.checkFirstState()
 	c.w.Report(oracle.CheckRepeats(out.Send, len(inputs)))
 	n.checkArchiveStatus(n.ClockFn(), inputs)
 }
@@ -278,6 +281,7 @@ func (c *Checker) RemovingSegment(n *cluster.Node, segment uint64) {
 // Applied implements cluster.StorageObserver.
 func (c *Checker) Applied(n *cluster.Node, i core.Instance, v core.Value, chain [32]byte, dirty bool) {
 	c.node(n).checkApplied(i, v, chain, dirty)
+	c.node(n).restartReads.Applied(i)
 }
 
 // Digested implements cluster.StorageObserver.
@@ -316,7 +320,11 @@ func (c *Checker) Installed(of *cluster.Node, i core.Instance) {
 }
 
 // DiskChanged implements cluster.StorageObserver.
-func (c *Checker) DiskChanged(n *cluster.Node) { c.node(n).images.verified = verifiedStore{} }
+func (c *Checker) DiskChanged(of *cluster.Node) {
+	n := c.node(of)
+	n.images.verified = verifiedStore{}
+	n.restartReads = oracle.RestartReads{}
+}
 
 // DiskCorrupted implements cluster.StorageObserver. It makes the next sync check recovery, because a
 // restart may soon overwrite the corrupt data.

@@ -16,6 +16,7 @@ import (
 type readState struct {
 	lastLocal       core.Instance // instance of the latest possibly stale read that was served
 	recoveredCommit core.Instance // commit index that the process found on its disk
+	serving         bool          // whether the process has begun to serve local reads or watches
 }
 
 // checkResponse checks a successful response to a client. The response depends on instance i, which must
@@ -50,6 +51,28 @@ func (n *node) checkLocalRead(v *kvstore.View, i core.Instance) {
 	n.W.Report(oracle.CheckView(n.Seat, v, i))
 	n.W.Report(oracle.CheckReplayed(n.Seat, i, n.reads.recoveredCommit))
 	n.W.Report(checkMonotonicRead(n.Seat, &n.reads.lastLocal, i))
+	n.W.Report(n.restartReads.Served(n.Seat, n.ClockFn(), i))
+}
+
+// checkFirstState checks the state with which a process begins to serve local reads or watches, even if no
+// client happens to ask for it. It runs after each event loop iteration.
+func (n *node) checkFirstState() {
+	now := n.ClockFn()
+	n.restartReads.Flushed(now, n.Machine.Applied())
+	reads := n.Replica.Reads()
+	if !n.reads.serving && (!n.Replica.Replaying() || now < reads.Freshness().Until) {
+		n.reads.serving = true
+		n.W.Report(n.restartReads.Served(n.Seat, now, reads.Applied()))
+	}
+}
+
+// noteRestart records the start of a process. A node without a log starts as a new node, which has no earlier
+// state to return to.
+func (n *node) noteRestart() {
+	if n.Ledger.Genesis == nil {
+		n.restartReads = oracle.RestartReads{}
+	}
+	n.restartReads.Started(n.ClockFn(), n.Period(), n.DiskTimeout())
 }
 
 // checkMonotonicRead checks that successive reads from one process never go back in time. The

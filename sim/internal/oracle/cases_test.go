@@ -29,6 +29,7 @@ var cases = map[string][]Case{ // the cases are independent
 	"revised-events":       mvccEventCases,
 	"fence-holds":          fencingTokenCases,
 	"fresh-reads":          freshnessCases,
+	"reads-after-restart":  restartReadCases,
 	"exactly-once":         forwardCases,
 	"client-leases":        clientLeaseCases,
 	"lock-service":         lockCases,

@@ -3,10 +3,13 @@
 package dropin
 
 import (
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net"
+	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -14,6 +17,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -147,6 +151,42 @@ func TestASingleNodeNotifiesSystemdAndIsManagedThroughItsClientURL(t *testing.T)
 	moved.set("DATA_DIR=" + m.dir)
 	start(moved)
 	require.Contains(t, moved.arakoon("user", "list", "--token-file", m.dir+".token"), "admin")
+}
+
+// The commit index of the last update is not on disk when the node is killed.
+func TestASerializableReadAfterAKillReturnsTheLastUpdate(t *testing.T) {
+	m := newMembers(t, 1, "http", "http")[0]
+	start(m)
+	client := &http.Client{Timeout: timeout, Transport: &http.Transport{DisableKeepAlives: true}}
+	call := func(method, request string) (string, error) {
+		response, err := client.Post(m.clients+"/v3/kv/"+method, "application/json", strings.NewReader(request))
+		if err != nil {
+			return "", err
+		}
+		defer response.Body.Close()
+		body, err := io.ReadAll(response.Body)
+		if response.StatusCode != http.StatusOK {
+			return "", fmt.Errorf("%s: %s", response.Status, body)
+		}
+		return string(body), err
+	}
+	for round := range 10 {
+		value := `"value":"` + base64.StdEncoding.EncodeToString(fmt.Append(nil, "round ", round)) + `"`
+		_, err := call("put", `{"key":"aw==",`+value+`}`)
+		require.NoError(t, err)
+		m.process.Kill()
+		m.launch()
+
+		// The reads follow each other without a pause, because the first one must arrive during the election.
+		var read string
+		for deadline := time.Now().Add(timeout); read == ""; {
+			read, err = call("range", `{"key":"aw==","serializable":true}`)
+			require.NoError(t, m.process.Running())
+			require.True(t, time.Now().Before(deadline), "no read has succeeded: %v", err)
+		}
+		require.Contains(t, read, value)
+		m.waitReady()
+	}
 }
 
 func TestEtcdsDirectoryAndPeersAreRefusedAndASnapshotMovesTheData(t *testing.T) {
