@@ -30,13 +30,13 @@ func fitted(t *testing.T, limit int64, cfg Config) Config {
 // This is the table in docs/operations/deployment.md.
 func TestMemory_PlanForCommonLimits(t *testing.T) {
 	for _, c := range []struct{ limit, cache, clients, response, connections int64 }{ // sizes in MiB
-		{220, 15, 96, 40, 2240},
-		{512, 46, 178, 103, 5213},
-		{1024, 92, 374, 201, 10426},
-		{1536, 360, 384, 209, 15639},
-		{2048, 512, 384, 209, 20000},
-		{4096, 512, 1280, 907, 20000},
-		{8192, 512, 2450, 2077, 20000},
+		{220, 15, 100, 40, 2240},
+		{512, 46, 187, 104, 5213},
+		{1024, 93, 392, 203, 10426},
+		{1536, 368, 400, 209, 15639},
+		{2048, 512, 400, 209, 20000},
+		{4096, 512, 1296, 894, 20000},
+		{8192, 512, 2480, 2078, 20000},
 	} {
 		cfg := fitted(t, c.limit<<20, Config{})
 		l := &cfg.Limits

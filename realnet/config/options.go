@@ -97,7 +97,7 @@ var Options = []Option{
 	{Section: SectionGlobal, Key: "log_retention_entries", Type: TypeInt, Default: "0", Description: "Minimum number of instances to keep before the latest checkpoint, even if they exceed `log_retention`.", Extension: true},
 	{Section: SectionGlobal, Key: "enable_etcd", Type: TypeBool, Default: "false", Description: "Makes the master enable the etcd key space, as `arakoon cluster features --enable revisions` does. Until then, etcd clients wait instead of being refused. Removing the option does not disable the key space. `arakoon init` sets it.", Extension: true},
 	{Section: SectionGlobal, Key: "etcd_auth_token_ttl", Type: TypeDuration, Default: "5m", Extension: true,
-		Description: "Time after which the token of a [login](../operations/security.md#passwords) expires."},
+		Description: "Time without use after which the token of a [login](../operations/security.md#passwords) expires."},
 	{Section: SectionGlobal, Key: "etcd_max_txn_ops", Type: TypeInt, Default: "128", Extension: true,
 		Description: "Like etcd's `--max-txn-ops`, up to 10240. See [Limits](limits.md#raise-the-request-limits)."},
 	{Section: SectionGlobal, Key: "etcd_max_request_bytes", Type: TypeSize, Default: "1536 KiB", Extension: true,

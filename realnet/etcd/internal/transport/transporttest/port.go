@@ -41,15 +41,18 @@ type Port struct {
 // NewConn is the method of that name of a protocol's server.
 type NewConn func(socket net.Conn, first []byte, client transport.Client) net.Conn
 
-// Listen returns a Port with the smallest memory budget. The caller must serve it.
+// NewPort returns a Port with the smallest memory budget and without a listener. Its connections come from Client.
+func NewPort(t *testing.T) *Port {
+	return &Port{t: t, gate: guard.NewGate(admission.Limits{Memory: admission.MinMemory}, slog.New(slog.DiscardHandler))}
+}
+
+// Listen is like NewPort with a listener. The caller must serve it.
 func Listen(t *testing.T, newConn NewConn) *Port {
-	return &Port{
-		Listener: nettest.Listen(t, "127.0.0.1:0"),
-		t:        t,
-		gate:     guard.NewGate(admission.Limits{Memory: admission.MinMemory}, slog.New(slog.DiscardHandler)),
-		newConn:  newConn,
-		accepted: make(chan net.Conn, 1),
-	}
+	p := NewPort(t)
+	p.Listener = nettest.Listen(t, "127.0.0.1:0")
+	p.newConn = newConn
+	p.accepted = make(chan net.Conn, 1)
+	return p
 }
 
 // Methods implements transport.Methods. The calls of a Port need no handlers.
@@ -61,13 +64,18 @@ func (p *Port) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+	conn := p.newConn(socket, nil, p.Client(socket))
+	p.accepted <- conn
+	return conn, nil
+}
+
+// Client returns the client of a new connection, given the server's end of it.
+func (p *Port) Client(socket net.Conn) transport.Client {
 	c := &client{port: p, socket: socket, account: p.gate.Open("root", socket.RemoteAddr(), func() bool { return true })}
 	c.ctx, c.end = context.WithCancel(context.Background())
 	p.conns.Add(1)
 	context.AfterFunc(c.ctx, func() { p.conns.Add(-1) })
-	conn := p.newConn(socket, nil, c)
-	p.accepted <- conn
-	return conn, nil
+	return c
 }
 
 // Dial returns both ends of a new connection. The client's end times out after nettest.Timeout.
