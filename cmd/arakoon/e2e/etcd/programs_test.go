@@ -145,11 +145,7 @@ func (s security) deployEtcd(t *testing.T, c *harness.Operator, l login, restore
 		opts.TLS = &etcdcluster.TLS{CA: l.ca, Cert: node.TLSCert, Key: node.TLSKey, ServerOnly: true}
 	}
 	if s.user != "" {
-		// A member rejects a token of etcd's default type until it has applied the login, so a client that uses
-		// several members fails at random. Every member can verify a signed token immediately.
-		secret := filepath.Join(t.TempDir(), "token.key")
-		require.NoError(t, os.WriteFile(secret, []byte(rand.Text()), 0o600))
-		opts.Flags = []string{"--auth-token=jwt,sign-method=HS256,priv-key=" + secret}
+		opts.Flags = []string{etcdcluster.SignedTokens(t)}
 	}
 	members := etcdcluster.Start(t, opts)
 	if s.user == "" {

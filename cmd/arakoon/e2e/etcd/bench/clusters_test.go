@@ -45,7 +45,8 @@ type cluster struct {
 	dial func(ctx context.Context, c connections) (load.Store, error)
 
 	data  *load.Data
-	admin load.Store // the client that fills and verifies data
+	large *load.Data // the keys with large values, or nil until a row needs them
+	admin load.Store // the client that fills and verifies the keys
 }
 
 // connect returns a new client, which is closed when the benchmark ends.
@@ -66,6 +67,21 @@ func (c *cluster) fill(b *testing.B, conns connections) {
 // verify checks that the cluster has not lost an update.
 func (c *cluster) verify(b *testing.B) {
 	require.NoError(b, c.data.Verify(b.Context(), c.admin, stallTimeout), "verifying all keys of %s", c.role)
+	if c.large != nil {
+		require.NoError(b, c.large.Verify(b.Context(), c.admin, stallTimeout), "verifying the large values of %s", c.role)
+	}
+}
+
+// dataOf returns the keys that a row uses.
+func (c *cluster) dataOf(b *testing.B, r row) *load.Data {
+	if !r.large {
+		return c.data
+	}
+	if c.large == nil {
+		c.large = load.NewData("/large/", largeKeyCount, largeValueBytes)
+		require.NoError(b, c.large.Fill(b.Context(), c.admin, stallTimeout), "filling %s with large values", c.role)
+	}
+	return c.large
 }
 
 // side connects the clients of a row. They keep their connections for all rounds.
@@ -87,16 +103,17 @@ func (c *cluster) side(b *testing.B, r row) side {
 	}
 	var clients []load.Requester
 	if r.operation != nil {
-		clients = setUpOperation(b, r, stores)
+		clients = c.setUpOperation(b, r, stores)
 	}
+	data := c.dataOf(b, r)
 	start := func(ctx context.Context) (workload, error) {
 		if r.operation != nil {
 			return load.StartAndWait(ctx, clients, stallTimeout), nil
 		}
 		if r.watchers > 0 {
-			return startWatchedLoad(ctx, c.data, r, stores)
+			return startWatchedLoad(ctx, data, r, stores)
 		}
-		return c.data.Start(ctx, r.load(), stores...), nil
+		return data.Start(ctx, r.load(), stores...), nil
 	}
 	return side{role: c.role, pids: c.pids, masterPID: c.masterPID, start: start}
 }
@@ -169,17 +186,19 @@ func dialBare(ctx context.Context, nodes *localcluster.Cluster) (load.Store, err
 
 // startEtcdPorts starts an empty Arakoon cluster with default settings and nodeMemory per node. The
 // endpoints are the addresses of its etcd ports. If relay is nil, the nodes connect to each other directly.
-func startEtcdPorts(b *testing.B, r role, binary string, relay harness.Relay, settings ...localcluster.Setting) (
-	c *cluster, nodes *localcluster.Cluster, endpoints []string,
+func startEtcdPorts(b *testing.B, r role, opts localcluster.Options, relay harness.Relay) (
+	c *cluster, operator *harness.Operator, endpoints []string,
 ) {
-	nodes = harness.NewCluster(b, localcluster.Options{Binary: binary, Etcd: true, Settings: settings})
+	opts.Etcd = true
+	operator = harness.NewOperator(b, opts)
+	nodes := operator.Cluster
 	harness.SetLeasePeriod(b, nodes, 0)
-	harness.LimitMemory(b, nodes, binary, nodeMemory)
+	harness.LimitMemory(b, nodes, operator.Binary, nodeMemory)
 	if relay != nil {
 		harness.StartWithRelays(b, nodes, relay)
 	}
 	c = startNodes(b, r, nodes)
-	return c, nodes, enableEtcd(b, nodes)
+	return c, operator, enableEtcd(b, nodes)
 }
 
 // enableEtcd enables the etcd API of a running cluster, and returns the addresses of its etcd ports.
@@ -196,7 +215,8 @@ func enableEtcd(b *testing.B, nodes *localcluster.Cluster) (endpoints []string) 
 
 // startEtcdAPI starts and fills an Arakoon cluster whose clients use the etcd API.
 func startEtcdAPI(b *testing.B, r role, binary string, relay harness.Relay, settings ...localcluster.Setting) *cluster {
-	c, nodes, endpoints := startEtcdPorts(b, r, binary, relay, settings...)
+	c, operator, endpoints := startEtcdPorts(b, r, localcluster.Options{Binary: binary, Settings: settings}, relay)
+	nodes := operator.Cluster
 	c.dial = func(ctx context.Context, conns connections) (load.Store, error) {
 		if conns == spread {
 			return dialEtcd(endpoints...)

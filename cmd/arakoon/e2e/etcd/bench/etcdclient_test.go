@@ -21,11 +21,21 @@ import (
 )
 
 // etcdStore is a load.Store that uses etcd's client. Its reads are linearizable, which is the default.
-type etcdStore struct{ *clientv3.Client }
+type etcdStore struct {
+	*clientv3.Client
+	config clientv3.Config
+}
 
+// dialEtcd connects in plaintext and without a user.
 func dialEtcd(endpoints ...string) (load.Store, error) {
-	c, err := clientv3.New(clientv3.Config{Endpoints: endpoints, Logger: zap.NewNop()})
-	return etcdStore{c}, err
+	return dialWith(clientv3.Config{}, endpoints...)
+}
+
+func dialWith(config clientv3.Config, endpoints ...string) (load.Store, error) {
+	config.Endpoints = endpoints
+	config.Logger = zap.NewNop()
+	c, err := clientv3.New(config)
+	return etcdStore{c, config}, err
 }
 
 // dialFollower connects to one endpoint other than that of the leader.

@@ -18,6 +18,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/kubeload"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/load"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 )
 
 // sizeEnv is the environment variable that sets the size of the data in BenchmarkKubernetes.
@@ -52,11 +53,11 @@ func BenchmarkKubernetes(b *testing.B) {
 	length := harness.Duration(15*time.Second, time.Second/2)
 
 	members := etcdcluster.Start(b, etcdcluster.Options{Flags: []string{"--quota-backend-bytes=8589934592"}})
-	our, nodes, endpoints := startEtcdPorts(b, ours, harness.Binary(b), nil)
+	our, nodes, endpoints := startEtcdPorts(b, ours, localcluster.Options{}, nil)
 	clusters := []*kubeCluster{
 		// etcd writes its changes every 100 ms.
 		{cluster: etcdCluster(members), conns: kubeload.Dial(b, members.Endpoints()...), flush: func(*testing.B) {}},
-		{cluster: our, conns: kubeload.Dial(b, endpoints...), flush: func(b *testing.B) { checkpoint(b, nodes) }},
+		{cluster: our, conns: kubeload.Dial(b, endpoints...), flush: func(b *testing.B) { checkpoint(b, nodes.Cluster) }},
 	}
 	for _, c := range clusters {
 		c.pods = kubeload.New("/registry/pods/", keys)
@@ -64,7 +65,7 @@ func BenchmarkKubernetes(b *testing.B) {
 	m := newMeter([]*cluster{clusters[0].cluster, our})
 	run := func(r row, work job) {
 		b.Run(r.name(), func(b *testing.B) {
-			harness.Profile(b, nodes)
+			harness.Profile(b, nodes.Cluster)
 			results.add(b, newResult(b.Name(), kubernetesAPI, r, m.measureJob(b, clusters, r, work)))
 		})
 	}

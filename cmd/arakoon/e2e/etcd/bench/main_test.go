@@ -18,8 +18,8 @@
 //	client-µs/op   CPU time of the benchmark's own process
 //	written-B/B    bytes that each node writes to the disk per byte of keys and values (a mean)
 //
-// BenchmarkMatrix has three rounds of 0.6s, and one more level of names for the round trip between the
-// nodes: Matrix/rtt_2ms/mutex_64 selects a cell, and Matrix//mutex selects an operation.
+// BenchmarkMatrix has three rounds of 0.6s, and one more level of names for the condition: Matrix/production
+// selects a condition, Matrix/rtt_2ms/mutex_64 a cell, and Matrix//mutex an operation.
 //
 // Targets are logged, but not enforced. A benchmark fails if a request fails, a response is wrong or
 // stale, or a watcher misses a revision.
@@ -70,6 +70,9 @@ const (
 
 	keyCount   = 10_000
 	valueBytes = 100
+	// The rows with large values have keys of their own.
+	largeKeyCount   = 256
+	largeValueBytes = 32 << 10
 	// stallTimeout is how long a cluster may go without a successful response.
 	stallTimeout = 30 * time.Second
 )
@@ -95,6 +98,8 @@ type row struct {
 	watchers    int  // if not zero, the row counts the events of this many watchers instead of requests
 	readBack    bool // whether each update is followed by a linearizable read of its key
 	echo        bool // whether the row is also compared with an echo server
+	large       bool // whether the values have largeValueBytes
+	withoutBase bool // whether the row omits the earlier build
 
 	operation operation // if not nil, the clients perform this operation instead of the kind
 	latency   bool      // whether the row compares mean latencies instead of rates
@@ -164,7 +169,7 @@ func BenchmarkNative(b *testing.B) {
 		startNative(b, leases, localcluster.Options{Settings: []localcluster.Setting{withLeaseReads}}),
 	}
 	runRows(b, nativeAPI, nativeRows, clusters)
-	if mean, rows := results.geometricMean(nativeAPI, base); rows > 0 {
+	if mean, rows := results.geometricMean(base, func(r result) bool { return r.API == nativeAPI }); rows > 0 {
 		harness.LogAtLeast(b, fmt.Sprintf("geometric mean of %d rates relative to %s", rows, baseName()), mean, nativeTarget)
 	}
 }
@@ -213,7 +218,7 @@ func connectSides(b *testing.B, r row, clusters []*cluster) []side {
 	var sides []side
 	for _, c := range clusters {
 		r := r
-		if c.role == leases && r.kind != load.Reads {
+		if c.role == leases && r.kind != load.Reads || c.role == base && r.withoutBase {
 			continue
 		}
 		if c.role == etcd && r.connections != spread && r.connections != follower {

@@ -3,33 +3,43 @@
 package bench
 
 import (
-	"context"
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/require"
-
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/etcdcluster"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/load"
 )
 
-// The targets of the matrix are relative to etcd.
+// The targets of the matrix.
 const (
-	cellTarget = 0.95
-	meanTarget = 1.5 // for the geometric mean of the cells that have a target and no delay
+	cellTarget = 0.95 // for a cell, relative to etcd
+	meanTarget = 1.5  // for the geometric mean of the basic cells that have a target and no delay, relative to etcd
+	baseTarget = 0.95 // for the geometric mean of all cells in which the earlier build is measured, relative to it
 )
+
+// matrixRow is an operation of the matrix.
+type matrixRow struct {
+	label string
+	row
+}
 
 // The dimensions of the matrix.
 var (
-	roundTrips    = []time.Duration{0, 2 * time.Millisecond, 20 * time.Millisecond}
+	conditions = []condition{
+		{name: "rtt_0ms", heading: "Round trip of 0 ms"},
+		{name: "rtt_2ms", heading: "Round trip of 2 ms", nodeRoundTrip: 2 * time.Millisecond},
+		{name: "rtt_20ms", heading: "Round trip of 20 ms", nodeRoundTrip: 20 * time.Millisecond},
+		production,
+	}
+	production = condition{name: "production", heading: "Production", nodeRoundTrip: 2 * time.Millisecond,
+		clientRoundTrip: 20 * time.Millisecond, secure: true}
 	matrixClients = []int{1, 64}
-	// matrixRows has the reads first, for the same reason as nativeRows.
-	matrixRows = []struct {
-		label string
-		row
-	}{
+	// matrixRows has the reads first, for the same reason as nativeRows. The basic rows are those that are also
+	// compared with the earlier build. The others follow them, so that they leave no data or work behind for them.
+	matrixRows = []matrixRow{
 		{"Get", row{title: "get", kind: load.Reads, target: cellTarget}},
 		{"Range of 100 keys", row{title: "range", kind: load.Ranges, batch: 100, target: cellTarget}},
 		{"Put", row{title: "put", kind: load.Updates, target: cellTarget}},
@@ -38,36 +48,40 @@ var (
 		{"Delete an empty prefix", row{title: "delete-prefix", operation: deletePrefix, target: cellTarget}},
 		{"Lease grant and revoke", row{title: "lease", operation: grantAndRevoke, target: cellTarget}},
 		{"Put-to-watch latency", row{title: "watch", operation: putToWatch, latency: true, target: cellTarget}},
-		// Keep-alives have no target, because Arakoon confirms them with a quorum and etcd does not.
+		// Single keep-alives have no target, because Arakoon confirms them with a quorum and etcd does not.
 		{"Keep-alive (no target)", row{title: "keep-alive", operation: keepAlive}},
+		{"1,000 leases at the master", row{title: "stream-master", operation: keepAliveStream(false), clients: 1,
+			withoutBase: true, target: cellTarget}},
+		{"1,000 leases at a follower", row{title: "stream-follower", operation: keepAliveStream(true), clients: 1,
+			withoutBase: true, target: cellTarget}},
+		{"Put of 32 KiB", row{title: "put-32k", kind: load.Updates, large: true, withoutBase: true, target: cellTarget}},
 	}
 )
-
-// matrixAPI returns the value of result.API for the cells with a given round trip.
-func matrixAPI(roundTrip time.Duration) string {
-	return fmt.Sprintf("rtt_%dms", roundTrip.Milliseconds())
-}
 
 // secondTry is appended to result.API for the second measurement of a cell that has missed its target.
 const secondTry = ", again"
 
-// cell returns a row of the matrix with a given number of clients.
-func cell(r row, clients int) row {
-	r.clients = clients
+// cell returns the row for a given number of clients. It returns false if the row is meant for another number.
+func (line matrixRow) cell(clients int) (row, bool) {
+	r := line.row
 	r.connections = spread
+	if r.clients != 0 {
+		return r, r.clients == clients
+	}
+	r.clients = clients
 	// A single client may complete fewer than ten operations in a round. Counting them would be too coarse.
 	r.latency = r.latency || clients == 1
-	return r
+	return r, true
 }
 
-// BenchmarkMatrix compares nine operations with etcd, for each number of clients and each round trip
-// between the nodes. Its cells have names like Matrix/rtt_2ms/mutex_64_spread.
+// BenchmarkMatrix compares each operation with etcd, for each number of clients and each condition. Its cells have
+// names like Matrix/rtt_2ms/mutex_64_spread.
 func BenchmarkMatrix(b *testing.B) {
-	// The rounds are fewer and shorter than elsewhere, because there are 54 cells.
+	// The rounds are fewer and shorter than elsewhere, because there are 88 cells.
 	plan := schedule{rounds: harness.Size(3, 1), duration: harness.Duration(600*time.Millisecond, 200*time.Millisecond)}
 	var p report
-	for _, roundTrip := range roundTrips {
-		b.Run(matrixAPI(roundTrip), func(b *testing.B) { p.measureCells(b, roundTrip, plan) })
+	for _, cond := range conditions {
+		b.Run(cond.name, func(b *testing.B) { p.measureCells(b, cond, plan) })
 	}
 	p.Notes = p.matrixSummary()
 	for _, note := range p.Notes {
@@ -76,74 +90,69 @@ func BenchmarkMatrix(b *testing.B) {
 	p.writeFiles(b, "matrix", plan, p.matrixChart)
 }
 
-// measureCells adds the cells with one round trip to the report.
-func (p *report) measureCells(b *testing.B, roundTrip time.Duration, plan schedule) {
-	var relay harness.Relay
-	if roundTrip > 0 {
-		relay = harness.Delay(b, roundTrip/2)
-	}
-	clusters := []*cluster{
-		startEtcd(b, etcdcluster.Options{Relay: relay}),
-		startEtcdAPI(b, ours, harness.Binary(b), relay),
-	}
+// measureCells adds the cells of one condition to the report. Their result.API is the name of the condition.
+func (p *report) measureCells(b *testing.B, cond condition, plan schedule) {
+	clusters := cond.start(b)
 	m := newMeter(clusters)
 	m.schedule = plan
-	m.budget /= time.Duration(len(roundTrips))
-	api := matrixAPI(roundTrip)
+	m.budget /= 2
 	for _, line := range matrixRows {
 		for _, clients := range matrixClients {
-			r := cell(line.row, clients)
-			b.Run(r.name(), func(b *testing.B) {
-				sides := connectSides(b, r, clusters)
-				first := newResult(b.Name(), api, r, m.measure(b, sides))
-				p.add(b, first)
-				if first.missed() {
-					second := newResult(b.Name(), api+secondTry, r, m.measure(b, sides))
-					harness.LogAtLeast(b, "measured again", second.Ratios[etcd].Median, r.target)
-					p.Rows = append(p.Rows, second)
-				}
-			})
+			if r, ok := line.cell(clients); ok {
+				b.Run(r.name(), func(b *testing.B) { p.measureCell(b, m, cond.name, r, connectSides(b, r, clusters)) })
+			}
 		}
 	}
 	for _, c := range clusters {
 		c.verify(b)
-		c.requireDelay(b, roundTrip)
+		cond.requireDelay(b, c)
 	}
 	p.Repeated += m.repeated
 }
 
-// requireDelay fails the benchmark if any node commits a put in less than one round trip, which means
-// that the nodes bypass the relays.
-func (c *cluster) requireDelay(b *testing.B, roundTrip time.Duration) {
-	const puts = 30
-	ctx, cancel := context.WithTimeout(b.Context(), stallTimeout)
-	defer cancel()
-	store := c.connect(b, spread)
-	fastest := stallTimeout
-	for range puts {
-		start := time.Now()
-		require.NoError(b, store.Set(ctx, "/delay", nil))
-		fastest = min(fastest, time.Since(start))
+// measureCell adds a cell to the report. If it misses its target, measureCell compares it with etcd once more.
+func (p *report) measureCell(b *testing.B, m *meter, api string, r row, sides []side) {
+	first := newResult(b.Name(), api, r, m.measure(b, sides))
+	p.add(b, first)
+	if first.missed() {
+		sides = slices.DeleteFunc(sides, func(s side) bool { return s.role == base })
+		second := newResult(b.Name(), api+secondTry, r, m.measure(b, sides))
+		harness.LogAtLeast(b, "measured again", second.Ratios[etcd].Median, r.target)
+		p.Rows = append(p.Rows, second)
 	}
-	b.Logf("fastest put of %s: %s", c.role, harness.Format(fastest))
-	require.GreaterOrEqual(b, fastest, roundTrip, "the messages between the nodes of %s are not delayed", c.role)
 }
 
 func (r result) missed() bool { return r.Ratios[etcd].Median < r.row.target }
 
-// matrixSummary lists the cells that have missed their target, and ends with the geometric mean. The
-// mean uses only first measurements, because repeating only the low results would bias it.
+// matrixSummary lists the cells that have missed their target, and ends with the outcome of each target of the matrix.
+// The means use only first measurements, because repeating only the low results would bias them.
 func (p *report) matrixSummary() (lines []string) {
-	for _, r := range p.Rows {
+	targeted := p.filter(func(r result) bool { return r.row.target > 0 && !strings.HasSuffix(r.API, secondTry) })
+	var missedOnce, missedTwice int
+	for _, r := range targeted {
 		if second, ok := p.find(r.API+secondTry, r.row.name()); ok {
 			lines = append(lines, fmt.Sprintf("%s/%s MISSED the target of %.2f with %.3f, and then measured %.3f",
 				r.API, r.row.name(), r.row.target, r.Ratios[etcd].Median, second.Ratios[etcd].Median))
+			missedOnce++
+			if second.missed() {
+				missedTwice++
+			}
 		}
 	}
-	targeted := report{Rows: p.filter(func(r result) bool { return r.row.target > 0 })}
-	if mean, cells := targeted.geometricMean(matrixAPI(0), etcd); cells > 0 {
-		lines = append(lines, fmt.Sprintf("Geometric mean of %d cells without delay: %.2f (target of at least %.2f)",
-			cells, mean, meanTarget))
+	if len(targeted) > 0 {
+		lines = append(lines, fmt.Sprintf("Of %d cells other than single keep-alives, %d measured below %.2f times etcd, "+
+			"and %d did so twice (target of none twice %s)",
+			len(targeted), missedOnce, cellTarget, missedTwice, harness.Outcome(missedTwice == 0)))
 	}
+	addMean := func(subject string, baseline role, target float64, keep func(result) bool) {
+		if mean, cells := p.geometricMean(baseline, keep); cells > 0 {
+			lines = append(lines, fmt.Sprintf("Geometric mean of %d %s: %.3f (target of at least %.2f %s)",
+				cells, subject, mean, target, harness.Outcome(mean >= target)))
+		}
+	}
+	addMean("basic cells without delay, relative to etcd", etcd, meanTarget, func(r result) bool {
+		return r.API == conditions[0].name && r.row.target > 0 && !r.row.withoutBase
+	})
+	addMean("basic cells, relative to "+baseName(), base, baseTarget, func(result) bool { return true })
 	return lines
 }

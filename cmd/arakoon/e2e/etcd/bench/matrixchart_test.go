@@ -10,8 +10,8 @@ import (
 
 // The dimensions of the matrix, in pixels.
 const (
-	matrixLeft = 190
-	matrixTop  = 136
+	matrixLeft = 210
+	matrixTop  = 154
 	cellWidth  = 112
 	cellHeight = 42
 	cellGap    = 2
@@ -34,14 +34,16 @@ func (p *report) matrixChart() string {
 	d.Text(margin, 34, `font-size="18" `+svg.Bold, "Speed relative to "+p.Names[etcd]+", with etcd's own client")
 	d.Text(margin, 56, svg.Grey, "Three nodes on one machine. "+p.setting()+".")
 	d.Text(margin, 74, svg.Grey, "Below each ratio: operations per second or mean latency, as Arakoon / etcd.")
+	d.Text(margin, 92, svg.Grey, fmt.Sprintf("Round trips are between the nodes. %s has TLS, a password, "+
+		"%d ms between the nodes and %d ms to the clients.",
+		production.heading, production.nodeRoundTrip.Milliseconds(), production.clientRoundTrip.Milliseconds()))
 	for i, line := range matrixRows {
 		d.Text(margin, matrixTop+i*cellHeight+25, "", line.label)
 	}
 
 	x := matrixLeft
-	for _, roundTrip := range roundTrips {
-		heading := fmt.Sprintf("Round trip of %d ms", roundTrip.Milliseconds())
-		d.Text(x+len(matrixClients)*cellWidth/2, matrixTop-28, centred+svg.Bold, heading)
+	for _, cond := range conditions {
+		d.Text(x+len(matrixClients)*cellWidth/2, matrixTop-28, centred+svg.Bold, cond.heading)
 		for _, clients := range matrixClients {
 			heading := fmt.Sprint(clients, " clients")
 			if clients == 1 {
@@ -49,7 +51,8 @@ func (p *report) matrixChart() string {
 			}
 			d.Text(x+cellWidth/2, matrixTop-8, centred+svg.Grey, heading)
 			for i, line := range matrixRows {
-				if r, ok := p.find(matrixAPI(roundTrip), cell(line.row, clients).name()); ok {
+				cell, exists := line.cell(clients)
+				if r, measured := p.find(cond.name, cell.name()); exists && measured {
 					d.cell(x, matrixTop+i*cellHeight, p, r)
 				}
 			}

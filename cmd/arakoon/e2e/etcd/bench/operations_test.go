@@ -6,9 +6,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
 	"golang.org/x/sync/errgroup"
@@ -29,6 +31,7 @@ type request func(ctx context.Context) error
 type operationClient struct {
 	spread  *clientv3.Client   // sends its requests to all nodes in turn
 	nodes   []*clientv3.Client // each is connected to one node
+	cluster *cluster           // has its processes in the order of nodes
 	prefix  string             // no other client uses keys with this prefix
 	request request
 	// background holds the calls that must end before the next operation, but are not part of its latency.
@@ -43,10 +46,10 @@ func (c *operationClient) Tolerates(error) bool              { return false }
 func (c *operationClient) Close() { _ = c.background.Wait() }
 
 // setUpOperation returns the clients of a row that has an operation. The stores must be etcdStores.
-func setUpOperation(b *testing.B, r row, stores []load.Store) []load.Requester {
+func (c *cluster) setUpOperation(b *testing.B, r row, stores []load.Store) []load.Requester {
 	var nodes []*clientv3.Client
 	for _, endpoint := range stores[0].(etcdStore).Endpoints() {
-		store, err := dialEtcd(endpoint)
+		store, err := dialWith(stores[0].(etcdStore).config, endpoint)
 		require.NoError(b, err)
 		b.Cleanup(func() { _ = store.Close() })
 		nodes = append(nodes, store.(etcdStore).Client)
@@ -54,14 +57,15 @@ func setUpOperation(b *testing.B, r row, stores []load.Store) []load.Requester {
 	var clients []load.Requester
 	var setups errgroup.Group
 	for i := range r.clients {
-		c := &operationClient{
-			spread: stores[i%len(stores)].(etcdStore).Client,
-			nodes:  nodes,
-			prefix: fmt.Sprintf("/%s/%d/", r.name(), i),
+		client := &operationClient{
+			spread:  stores[i%len(stores)].(etcdStore).Client,
+			nodes:   nodes,
+			cluster: c,
+			prefix:  fmt.Sprintf("/%s/%d/", r.name(), i),
 		}
-		clients = append(clients, c)
+		clients = append(clients, client)
 		setups.Go(func() (err error) {
-			c.request, err = r.operation(b.Context(), c)
+			client.request, err = r.operation(b.Context(), client)
 			return err
 		})
 	}
@@ -149,6 +153,81 @@ func keepAlive(ctx context.Context, c *operationClient) (request, error) {
 		}
 		return expect("the TTL", response.TTL, leaseSeconds)
 	}, nil
+}
+
+// streamLeases is the number of leases that keepAliveStream renews.
+const streamLeases = 1000
+
+// keepAliveStream renews many leases on one stream, as etcd's Go client does. Each lease always has one request in
+// flight, and each response counts as an operation. The stream goes to the master or to a follower, because etcd's
+// leader responds without any message to other members.
+func keepAliveStream(atFollower bool) operation {
+	return func(ctx context.Context, c *operationClient) (request, error) {
+		leases, err := grantMany(ctx, c.spread)
+		if err != nil {
+			return nil, err
+		}
+		var round context.Context // ends the stream, and with it the requests that are still in flight
+		var stream pb.Lease_LeaseKeepAliveClient
+		var next int
+		return func(ctx context.Context) (err error) {
+			if ctx != round {
+				round = ctx
+				next = 0
+				if stream, err = c.openKeepAlives(ctx, atFollower, leases); err != nil {
+					return err
+				}
+			}
+			lease := leases[next]
+			next = (next + 1) % len(leases)
+			response, err := stream.Recv()
+			if err != nil {
+				return err
+			}
+			return errors.Join(expect("the lease", response.ID, lease), expect("the TTL", response.TTL, leaseSeconds),
+				stream.Send(&pb.LeaseKeepAliveRequest{ID: lease}))
+		}, nil
+	}
+}
+
+func grantMany(ctx context.Context, client *clientv3.Client) ([]int64, error) {
+	leases := make([]int64, streamLeases)
+	var grants errgroup.Group
+	grants.SetLimit(64)
+	for i := range leases {
+		grants.Go(func() error {
+			lease, err := client.Grant(ctx, leaseSeconds)
+			if err == nil {
+				leases[i] = int64(lease.ID)
+			}
+			return err
+		})
+	}
+	return leases, grants.Wait()
+}
+
+// openKeepAlives opens a stream, and sends one request for each lease.
+func (c *operationClient) openKeepAlives(ctx context.Context, atFollower bool, leases []int64) (
+	pb.Lease_LeaseKeepAliveClient, error,
+) {
+	master, err := c.cluster.masterPID(ctx)
+	if err != nil {
+		return nil, err
+	}
+	node := slices.Index(c.cluster.pids, master)
+	if atFollower {
+		node = (node + 1) % len(c.nodes)
+	}
+	stream, err := pb.NewLeaseClient(c.nodes[node].ActiveConnection()).LeaseKeepAlive(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, lease := range leases {
+		if err := stream.Send(&pb.LeaseKeepAliveRequest{ID: lease}); err != nil {
+			return nil, err
+		}
+	}
+	return stream, nil
 }
 
 // putToWatch sends a put and waits for its event, but not for its response.

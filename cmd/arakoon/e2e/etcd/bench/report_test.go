@@ -181,11 +181,11 @@ func (p *report) add(b *testing.B, r result) {
 	p.Rows = append(p.Rows, r)
 }
 
-// geometricMean returns the geometric mean of the ratios to a baseline over the rows of an API, and
+// geometricMean returns the geometric mean of the ratios to a baseline over the selected rows, and
 // the number of those rows.
-func (p *report) geometricMean(api string, baseline role) (mean float64, rows int) {
+func (p *report) geometricMean(baseline role, keep func(result) bool) (mean float64, rows int) {
 	var sum float64
-	for _, r := range p.filter(func(r result) bool { return r.API == api && len(r.Samples[baseline]) > 0 }) {
+	for _, r := range p.filter(func(r result) bool { return keep(r) && len(r.Samples[baseline]) > 0 }) {
 		sum += math.Log(r.Ratios[baseline].Median)
 		rows++
 	}

@@ -8,6 +8,7 @@ package etcdcluster
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -79,6 +80,8 @@ type TLS struct {
 	CA, Cert, Key string
 	// ServerOnly admits clients without a certificate, such as those that log in with a password.
 	ServerOnly bool
+	// Peers makes the members also use the certificate for mutual TLS between each other.
+	Peers bool
 }
 
 func (files *TLS) clientConfig() (*tls.Config, error) {
@@ -93,6 +96,17 @@ func (files *TLS) clientConfig() (*tls.Config, error) {
 	config := &tls.Config{RootCAs: x509.NewCertPool(), Certificates: []tls.Certificate{certificate}}
 	config.RootCAs.AppendCertsFromPEM(ca)
 	return config, nil
+}
+
+// SignedTokens returns the flag that makes the members issue signed tokens.
+//
+// A member rejects a token of etcd's default type until it has applied the login, so a client that uses
+// several members fails at random. Every member can verify a signed token immediately.
+func SignedTokens(t testing.TB) string {
+	t.Helper()
+	secret := filepath.Join(t.TempDir(), "token.key")
+	require.NoError(t, os.WriteFile(secret, []byte(rand.Text()), 0o600))
+	return "--auth-token=jwt,sign-method=HS256,priv-key=" + secret
 }
 
 // Cluster is a set of etcd members, numbered from 0. It is not safe for concurrent use.
@@ -132,13 +146,20 @@ func Launch(ctx context.Context, binary, dir string, opts Options) (*Cluster, er
 	}
 	copy(ports[:size], opts.ClientPorts)
 	peerAddress := func(i int) string { return fmt.Sprint("127.0.0.1:", ports[size+i]) }
+	peerScheme := "http://"
+	var peerFlags []string
+	if files := opts.TLS; files != nil && files.Peers {
+		peerScheme = "https://"
+		peerFlags = []string{"--peer-cert-file=" + files.Cert, "--peer-key-file=" + files.Key,
+			"--peer-client-cert-auth", "--peer-trusted-ca-file=" + files.CA}
+	}
 	var peers, peerURLs []string
 	for i := range size {
 		advertised := peerAddress(i)
 		if opts.Relay != nil {
 			advertised = opts.Relay(advertised)
 		}
-		peerURLs = append(peerURLs, "http://"+advertised)
+		peerURLs = append(peerURLs, peerScheme+advertised)
 		peers = append(peers, fmt.Sprintf("m%d=%s", i, peerURLs[i]))
 	}
 	c := &Cluster{binary: binary}
@@ -159,7 +180,7 @@ func Launch(ctx context.Context, binary, dir string, opts Options) (*Cluster, er
 		if err != nil {
 			return nil, err
 		}
-		m.args = slices.Concat(m.args, identity, []string{"--listen-peer-urls=http://" + peerAddress(i)}, opts.Flags)
+		m.args = slices.Concat(m.args, identity, []string{"--listen-peer-urls=" + peerScheme + peerAddress(i)}, peerFlags, opts.Flags)
 		m.logPath = filepath.Join(dir, name+".log")
 		c.members = append(c.members, m)
 	}

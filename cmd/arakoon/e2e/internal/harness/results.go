@@ -33,16 +33,17 @@ func WriteResults(t testing.TB, files map[string]string) {
 // LogAtMost logs a result and whether it meets an upper target. It never fails the test.
 func LogAtMost[T cmp.Ordered](t testing.TB, name string, value, target T) {
 	t.Helper()
-	t.Logf("%s: %s (target of at most %s %s)", name, Format(value), Format(target), outcome(value <= target))
+	t.Logf("%s: %s (target of at most %s %s)", name, Format(value), Format(target), Outcome(value <= target))
 }
 
 // LogAtLeast logs a result and whether it meets a lower target. It never fails the test.
 func LogAtLeast[T cmp.Ordered](t testing.TB, name string, value, target T) {
 	t.Helper()
-	t.Logf("%s: %s (target of at least %s %s)", name, Format(value), Format(target), outcome(value >= target))
+	t.Logf("%s: %s (target of at least %s %s)", name, Format(value), Format(target), Outcome(value >= target))
 }
 
-func outcome(met bool) string {
+// Outcome returns the word that reports whether a target has been met.
+func Outcome(met bool) string {
 	if met {
 		return "met"
 	}
