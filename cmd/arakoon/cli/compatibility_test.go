@@ -110,9 +110,11 @@ work too. The [etcd guide](../guides/etcd.md#differences-from-etcd) lists the di
 | kubeadm 1.34.3 | HTTP, mutual TLS | The preflight check for an external etcd passes, and kubeadm's static pod runs Arakoon. | TestKubernetesSurvivesMasterKills, TestKubeadmsStaticPodServesAnAPIServer |
 | [Patroni 4.1.5](../guides/patroni.md) with PostgreSQL 15 | JSON, TLS, password | Bootstrap, replication and failover work. Killing the master does not demote the primary. Patroni moves from etcd to Arakoon and back. | TestPatroniFailsOverOnlyWhenPrimaryDies, TestPatroniMovesFromEtcdToArakoonAndBack |
 | etcd3gw 2.8.0 (Python, OpenStack) | JSON, plaintext | Its 23 own tests pass, as they do against etcd. | TestEtcd3gwSuitePasses |
+| python-etcd3 0.12.0 with grpcio 1.86.1 | gRPC, TLS, password | Puts and lease refreshes need no second login while the token is in use. | TestTokenOfPythonEtcd3LastsWhileInUse |
 | jetcd 0.8.6 (Java) | gRPC, plaintext or TLS with a password | Locks and elections work, and exclude a Go client. | TestJetcdAndGoClientExcludeEachOther |
 | etcd-client (Rust), through its Python binding etcd-client-py 0.5.1 | gRPC, plaintext, password | Login and locks work, and the locks exclude a Go client. | TestRustClientLogsInAndLocks |
 | etcdctl 3.7.3 and etcd's Go client | gRPC, plaintext | Recorded sessions and etcd's common test suite, except for the [known differences](../../cmd/arakoon/e2e/etcd/known.txt). | TestEtcdctlOutputMatchesTranscripts, TestEtcdCommonSuitePasses |
+| etcd's grpc-proxy 3.7.3 | gRPC, plaintext, password | New watches work for longer than the lifetime of a token. | TestTokenLastsForNewWatchesThroughGRPCProxy |
 | etcd's Go client, etcd3gw, jetcd and curl | TLS, password | The [client examples](../guides/etcd-clients.md) run. | TestGuideClientExamplesRun |
 
 The following programs were run once by hand, and no test repeats those runs:

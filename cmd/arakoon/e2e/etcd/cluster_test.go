@@ -39,6 +39,8 @@ type cluster interface {
 	Leader(ctx context.Context) (int, error)
 	// Kill kills a member with SIGKILL and waits for it to exit.
 	Kill(i int) error
+	// Stop stops a member with SIGTERM and waits for it to exit.
+	Stop(i int) error
 	// Start restarts a member and waits until it is ready.
 	Start(ctx context.Context, i int) error
 	// Close kills all members.
@@ -169,6 +171,10 @@ func (c arakoonCluster) Leader(ctx context.Context) (int, error) {
 
 func (c arakoonCluster) Kill(i int) error {
 	return c.nodes.Kill(c.nodes.Names()[i])
+}
+
+func (c arakoonCluster) Stop(i int) error {
+	return c.nodes.Stop(c.nodes.Names()[i])
 }
 
 func (c arakoonCluster) Start(ctx context.Context, i int) error {

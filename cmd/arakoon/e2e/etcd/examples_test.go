@@ -28,13 +28,15 @@ type guideExample struct {
 	command func(t *testing.T, source string) []string
 }
 
+var pythonExample = guideExample{"python", "example.py", etcd3gwPackage, func(t *testing.T, source string) []string {
+	return []string{etcd3gwPython(t), source}
+}}
+
 var guideExamples = []guideExample{
 	{"go", "example.go", "client/v3@v" + version.Version, func(t *testing.T, source string) []string {
 		return []string{harness.Build(t, harness.Program{Dir: etcdcluster.ModuleDir(t), Package: source})}
 	}},
-	{"python", "example.py", etcd3gwPackage, func(t *testing.T, source string) []string {
-		return []string{etcd3gwPython(t), source}
-	}},
+	pythonExample,
 	{"java", "Example.java", jetcdArtifact, javaCommand},
 	{"bash", "example.sh", "jq", func(t *testing.T, source string) []string {
 		harness.RequireTools(t, "bash", "curl", "jq")

@@ -37,6 +37,13 @@ func etcd3gwPython(t *testing.T) string {
 	return filepath.Join(harness.Pip(t, etcd3gwPackage, "pytest==9.2.0", "testtools==2.9.2", "oslotest==6.2.0"), "python")
 }
 
+// pythonEtcdCommand returns the command line of the foreign client that uses python-etcd3 and grpcio.
+func pythonEtcdCommand(t *testing.T) []string {
+	// The generated code in python-etcd3 does not load with a later version of protobuf.
+	bin := harness.Pip(t, "etcd3=="+pythonEtcdVersion, "grpcio=="+grpcioVersion, "protobuf==3.20.3")
+	return []string{filepath.Join(bin, "python"), "testdata/clients/python_etcd3.py"}
+}
+
 // javaCommand returns the command line that compiles and runs a source file with jetcd.
 func javaCommand(t *testing.T, source string) []string {
 	harness.RequireTools(t, "java", "javac")
@@ -118,6 +125,28 @@ func TestRustClientLogsInAndLocks(t *testing.T) {
 		response := startForeignClient(c.ctx, t, l, command).call("lock app/lock")
 		assert.Contains(t, response, "invalid user ID or password")
 	})
+}
+
+// TestOversizedMetadataIsRefusedAsNotExecuted uses grpcio, which turns an HTTP status without a gRPC
+// status into UNKNOWN. That code would mean that the put may have been executed.
+func TestOversizedMetadataIsRefusedAsNotExecuted(t *testing.T) {
+	command := pythonEtcdCommand(t)
+	ctx, cancel := context.WithTimeout(t.Context(), librariesTimeout)
+	defer cancel()
+	_, l := security{}.deployArakoon(t)
+	python := startForeignClient(ctx, t, l, command)
+	python.mustCall("watch later")
+	for _, size := range []int{9_000, 20_000} {
+		response := python.call(fmt.Sprint("put-with-metadata refused ", size))
+		assert.Contains(t, response, "RESOURCE_EXHAUSTED", "%d bytes", size)
+		python.mustCall("put accepted")
+	}
+	// The library does not restart a watch, so the event shows that the connection has stayed open.
+	python.mustCall("put later")
+	assert.Equal(t, "later", python.call("next-event"))
+	refused, err := l.dial(t).Get(ctx, "refused")
+	require.NoError(t, err)
+	assert.Zero(t, refused.Count)
 }
 
 // foreignClient is a running program of testdata/clients. The program reads one command per line, and

@@ -4,11 +4,13 @@ package etcd
 
 import (
 	"crypto/rand"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -19,6 +21,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/etcdcluster"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 )
 
 // The versions of the third-party programs that the tests install.
@@ -28,6 +31,8 @@ const (
 	etcd3gwVersion    = "2.8.0"
 	jetcdVersion      = "0.8.6"
 	rustClientVersion = "0.5.1"
+	pythonEtcdVersion = "0.12.0"
+	grpcioVersion     = "1.86.1"
 
 	etcd3gwPackage = "etcd3gw==" + etcd3gwVersion
 	jetcdArtifact  = "io.etcd:jetcd-core:" + jetcdVersion
@@ -41,6 +46,8 @@ func TestCompatibilityPageListsTheInstalledVersions(t *testing.T) {
 		"etcd3gw":        etcd3gwVersion,
 		"jetcd":          jetcdVersion,
 		"etcd-client-py": rustClientVersion,
+		"python-etcd3":   pythonEtcdVersion,
+		"grpcio":         grpcioVersion,
 		"etcdctl":        version.Version,
 	} {
 		assert.True(t, strings.Contains(page, program+" "+pinned), "the page does not list %s %s", program, pinned)
@@ -57,6 +64,15 @@ type login struct {
 	password string
 }
 
+// plainLogin returns the settings for members without TLS and users, given as host:port.
+func plainLogin(addresses []string) login {
+	var l login
+	for _, address := range addresses {
+		l.urls = append(l.urls, "http://"+address)
+	}
+	return l
+}
+
 // addresses returns the host:port of each member.
 func (l login) addresses() []string {
 	var addresses []string
@@ -65,6 +81,12 @@ func (l login) addresses() []string {
 		addresses = append(addresses, address)
 	}
 	return addresses
+}
+
+// only returns the settings for one of the members.
+func (l login) only(member int) login {
+	l.urls = l.urls[member : member+1]
+	return l
 }
 
 // environment returns the settings in the form that the programs in testdata/clients read. It omits
@@ -100,6 +122,8 @@ type security struct {
 	// user may write the keys under prefix and no others. If it is empty, the cluster has no users.
 	user   string
 	prefix string
+	// tokenTTL is the time after which an unused token expires, or 0 for the default.
+	tokenTTL time.Duration
 }
 
 // login returns the settings for the etcd ports of c, with a new password.
@@ -114,10 +138,28 @@ func (s security) login(c *harness.Operator) login {
 // deployArakoon starts a cluster from "arakoon init", with default timers.
 func (s security) deployArakoon(t *testing.T) (*harness.Operator, login) {
 	t.Helper()
-	c := harness.InitEtcdCluster(t, harness.EtcdOptions{Plaintext: !s.tls})
+	c := s.configureArakoon(t)
+	c.StartNodes(c.Names()...)
+	return c, s.addUsers(t, c)
+}
+
+// configureArakoon runs "arakoon init", and starts no node.
+func (s security) configureArakoon(t *testing.T) *harness.Operator {
+	t.Helper()
+	c := harness.NewEtcdCluster(t, harness.EtcdOptions{Plaintext: !s.tls})
+	if s.tokenTTL != 0 {
+		require.NoError(t, c.Set(localcluster.Setting{Key: "etcd_auth_token_ttl", Value: fmt.Sprint(s.tokenTTL.Seconds())}))
+	}
+	return c
+}
+
+// addUsers waits until a new cluster is healthy, and adds the administrator and the user, if s has one.
+func (s security) addUsers(t *testing.T, c *harness.Operator) login {
+	t.Helper()
+	c.WaitHealthy()
 	l := s.login(c)
 	if s.user == "" {
-		return c, l
+		return l
 	}
 	if !s.tls {
 		// Without certificates, the commands identify the administrator by the token in this file.
@@ -125,7 +167,7 @@ func (s security) deployArakoon(t *testing.T) (*harness.Operator, login) {
 	}
 	c.MustRun("user", "add", "admin")
 	s.addArakoonUser(c, l)
-	return c, l
+	return l
 }
 
 func (s security) addArakoonUser(c *harness.Operator, l login) {
@@ -144,7 +186,10 @@ func (s security) deployEtcd(t *testing.T, c *harness.Operator, l login, restore
 		node := c.Config().Nodes[0]
 		opts.TLS = &etcdcluster.TLS{CA: l.ca, Cert: node.TLSCert, Key: node.TLSKey, ServerOnly: true}
 	}
-	if s.user != "" {
+	if s.tokenTTL != 0 {
+		// Use extends only tokens of etcd's default type.
+		opts.Flags = []string{fmt.Sprint("--auth-token-ttl=", s.tokenTTL.Seconds())}
+	} else if s.user != "" {
 		opts.Flags = []string{etcdcluster.SignedTokens(t)}
 	}
 	members := etcdcluster.Start(t, opts)

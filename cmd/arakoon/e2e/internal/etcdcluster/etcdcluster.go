@@ -19,6 +19,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -257,7 +258,18 @@ func (c *Cluster) Kill(i int) error {
 	return nil
 }
 
-// Start restarts member i after Kill, and waits until it is ready. That requires a quorum.
+// Stop sends SIGTERM to member i, which must be running, and waits for it to exit.
+func (c *Cluster) Stop(i int) error {
+	m := c.members[i]
+	if err := m.process.Signal(syscall.SIGTERM); err != nil {
+		return err
+	}
+	<-m.process.Exited()
+	m.process = nil
+	return nil
+}
+
+// Start restarts member i after Kill or Stop, and waits until it is ready. That requires a quorum.
 func (c *Cluster) Start(ctx context.Context, i int) error {
 	m := c.members[i]
 	if m.process != nil {

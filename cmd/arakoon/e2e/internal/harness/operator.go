@@ -119,9 +119,15 @@ func (c *Operator) Run(args ...string) (out string, status int) {
 func (c *Operator) AddPasswordUser(name, password, role, prefix string) {
 	c.t.Helper()
 	c.MustRun("user", "add", name)
+	c.SetPassword(name, password)
+	c.MustRun("role", "grant", name, role, prefix)
+}
+
+// SetPassword sets the password of an existing user.
+func (c *Operator) SetPassword(name, password string) {
+	c.t.Helper()
 	out, status := c.runWithInput(password+"\n", "user", "passwd", name)
 	require.Zero(c.t, status, "setting the password of %s: %s", name, out)
-	c.MustRun("role", "grant", name, role, prefix)
 }
 
 func (c *Operator) runWithInput(input string, args ...string) (out string, status int) {
