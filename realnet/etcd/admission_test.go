@@ -257,12 +257,12 @@ func TestStreams_WatchesLeaveCapacityForKeepAlivesAndShortCalls(t *testing.T) {
 // Limit: Concurrent etcd calls
 func TestStreams_ShortCallsWaitInABoundedQueue(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1, guard.Limits{Streams: 16})
+	c := newCluster(t, 1, guard.Limits{Streams: 48})
 	conn := c.dial(0, "root")
 	for range 2 { // the pool does not count the first two streams of a connection
 		require.NoError(t, c.openKeepAlive(conn))
 	}
-	release := c.exhaust(admission.Streams, 1)
+	release := c.exhaust(admission.Streams, 3) // more than the allowance of a connection
 	_, err := health.NewHealthClient(conn).Check(c.ctx, &health.HealthCheckRequest{})
 	require.NoError(t, err)
 
@@ -279,7 +279,7 @@ func TestStreams_ShortCallsWaitInABoundedQueue(t *testing.T) {
 	require.ErrorIs(t, admitted.(*call).awaitSlot(brief), rpctypes.ErrGRPCRequestTooManyRequests)
 	admitted.Close()
 
-	const queued = 3 // seven eighths of the queue
+	const queued = 10 // seven eighths of the queue
 	var puts errgroup.Group
 	for range queued {
 		puts.Go(func() error { return putAs(c.ctx, conn, "k") })

@@ -354,18 +354,24 @@ func TestHTTP_SilentClientsAreDisconnected(t *testing.T) {
 	c.awaitAllReleased(0)
 }
 
-func TestHTTP_DrainLetsCallsInFlightContinue(t *testing.T) {
+func TestHTTP_DrainEndsStreamsAndLetsShortCallsFinish(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, guard.Limits{})
-	idle, busy := c.dialWeb(0, "root"), c.dialWeb(0, "root")
+	port := c.ports[0]
+	idle, streaming, busy := c.dialWeb(0, "root"), c.dialWeb(0, "root"), c.dialWeb(0, "root")
 	idle.get("/version")
-	busy.send(chunkedHeader("/v3/lease/keepalive") + chunk(`{"ID":1}`))
-	busy.header()
-	busy.result(&pb.LeaseKeepAliveResponse{})
-	c.ports[0].Drain()
+	streaming.send(chunkedHeader("/v3/lease/keepalive") + chunk(`{"ID":1}`))
+	streaming.header()
+	streaming.result(&pb.LeaseKeepAliveResponse{})
+	busy.send(postHeader("/v3/kv/put", len(putJSON(1))))
+	nettest.Eventually(t, "the put begins", func() bool { return port.meters[pb.KV_Put_FullMethodName].started.Load() > 0 })
+
+	port.Drain()
 	idle.awaitClosed(c)
-	busy.send(chunk(`{"ID":1}`))
-	busy.result(&pb.LeaseKeepAliveResponse{})
-	require.NoError(t, c.servers[0].Close())
+	streaming.awaitClosed(c)
+	require.False(t, port.Drained())
+	busy.send(putJSON(1))
+	require.Regexp(t, "^200 ", busy.response())
 	busy.awaitClosed(c)
+	nettest.Eventually(t, "all connections have ended", port.Drained)
 }
