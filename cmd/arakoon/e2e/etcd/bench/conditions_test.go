@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"go.etcd.io/etcd/client/pkg/v3/transport"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -68,7 +69,7 @@ func (cond condition) startSecure(b *testing.B, relay harness.Relay) []*cluster 
 		Relay: relay,
 	})
 	enableEtcdUser(b, login, members.Endpoints()[0])
-	their := etcdCluster(members)
+	their := secureEtcdCluster(b, members, login)
 	cond.serveClients(b, their, login, members.Endpoints())
 	return []*cluster{their, our}
 }
@@ -90,6 +91,36 @@ func enableEtcdUser(b *testing.B, login clientv3.Config, endpoint string) {
 	const all = "\x00" // as both ends of a range
 	must(admin.RoleGrantPermission(ctx, login.Username, all, all, clientv3.PermissionType(clientv3.PermReadWrite)))
 	must(admin.AuthEnable(ctx))
+}
+
+// secureEtcdCluster is like etcdCluster, but asks for the leader as root, because etcd's status needs a user.
+func secureEtcdCluster(b *testing.B, members *etcdcluster.Cluster, login clientv3.Config) *cluster {
+	login.Username = "root"
+	var admins []pb.MaintenanceClient
+	for _, endpoint := range members.Endpoints() {
+		store, err := dialWith(login, endpoint)
+		require.NoError(b, err)
+		b.Cleanup(func() { _ = store.Close() })
+		admins = append(admins, pb.NewMaintenanceClient(store.(etcdStore).ActiveConnection()))
+	}
+	c := etcdCluster(members)
+	c.masterPID = func(ctx context.Context) (pid int, err error) {
+		err = harness.Poll(ctx, harness.Timeout, func() error {
+			for i, admin := range admins {
+				status, err := admin.Status(ctx, &pb.StatusRequest{})
+				if err != nil {
+					return err
+				}
+				if status.Leader == status.Header.MemberId {
+					pid = c.pids[i]
+					return nil
+				}
+			}
+			return errors.New("etcd has no leader")
+		})
+		return pid, err
+	}
+	return c
 }
 
 // serveClients makes the clients of a secure cluster log in through proxies with the delay of the condition. It then
