@@ -24,7 +24,7 @@ const h2specCases = 145
 
 // knownH2specFailures gives the reason for each case that may fail. A key is the case's section and description.
 var knownH2specFailures = map[string]string{
-	"http2/3.5: Sends invalid connection preface":                                    "the port also serves HTTP/1, and responds to the text with status 400",
+	"http2/3.5: Sends invalid connection preface":                                    "the port also serves HTTP/1, and sends an HTTP/1 error for the text",
 	"http2/5.1: closed: Sends a HEADERS frame":                                       lateTrailer,
 	"http2/5.1.1: Sends stream identifier that is numerically smaller than previous": lateTrailer,
 	wrongLength + "the DATA frame payload length":                                    unreadBody,
@@ -34,7 +34,7 @@ var knownH2specFailures = map[string]string{
 const (
 	wrongLength = `http2/8.1.2.6: Sends a HEADERS frame with the "content-length" header field which does not equal `
 
-	lateTrailer = "the port keeps no record of closed streams, so the frame may be the trailer of a request that it has reset"
+	lateTrailer = "the port treats the frame as the late trailer of a closed stream, and keeps the connection"
 	unreadBody  = "the length is checked when a handler reads the body, which that of /version never does"
 )
 
@@ -53,7 +53,8 @@ func TestEtcdPortPassesH2spec(t *testing.T) {
 	host, port, err := net.SplitHostPort(c.EtcdAddress("n0"))
 	require.NoError(t, err)
 	path := filepath.Join(t.TempDir(), "report.xml")
-	// h2spec exits with status 1 if any case fails, so only its report shows whether it has run.
+	// h2spec exits with status 1 if any case fails, so only its report shows whether it has run. Its default timeout
+	// of 2 s is too short for a busy machine.
 	out, runErr := exec.CommandContext(t.Context(), h2spec, "--host", host, "--port", port, "--path", "/version",
 		"--timeout", "10", "--junit-report", path).CombinedOutput()
 	text, err := os.ReadFile(path)
