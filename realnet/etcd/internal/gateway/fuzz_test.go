@@ -56,6 +56,7 @@ func FuzzJSONReader(f *testing.F) {
 		{put, 0, ""},
 		{put, 0, ` {"key":"aw==", "value":"dg", "lease":"7", "prev_kv":true} and the rest`},
 		{put, 0, `{"unknown":["}\"\\", {"a":null}, -1.5e3, "\u00e9é"], "ignoreValue":false}`},
+		{put, 0, `{"unknown":"\"}","key":"aw=="}`},
 		{put, 0, `{"key":"aw==","key":"aw=="}`},
 		{put, 0, `{"key":"aw==`},
 		{put, 0, `[{"key":"aw=="}]`},
@@ -74,23 +75,34 @@ func FuzzJSONReader(f *testing.F) {
 	f.Fuzz(func(t *testing.T, methodIndex, stretch uint8, body, splits []byte, knownLength bool) {
 		method := fuzzedMethods[int(methodIndex)%len(fuzzedMethods)]
 		body = bytes.Replace(body, []byte("*"), bytes.Repeat([]byte("A"), 1<<(stretch%15)), 1)
-		length := -1
-		if knownLength {
-			length = len(body)
-		}
-		want, wantErr := method.decodeLikeEtcd(body)
-		got, err := method.receiveAll(t, &splitReader{body, splits}, length)
-		if status.Code(err) == codes.ResourceExhausted || err == mvcc.ErrTooManyOperations {
-			require.True(t, mayExceedLimits(body), "a small request was refused: %v", err)
-			require.LessOrEqual(t, len(got), len(want), "accepted requests")
-		} else {
-			require.Equal(t, status.Code(wantErr), status.Code(err), "etcd: %v, jsonReader: %v", wantErr, err)
-			require.Len(t, got, len(want), "accepted requests")
-		}
-		for i := range got {
-			require.True(t, proto.Equal(want[i], got[i]), "request %d is %v instead of %v", i, got[i], want[i])
-		}
+		method.compare(t, body, splits, knownLength)
 	})
+}
+
+// Such a request would slow down the fuzzer.
+func TestJSONReader_ReleasesTheSmallerClaimOfARequestThatBecomesLarge(t *testing.T) {
+	t.Parallel()
+	body := `{"value":"` + strings.Repeat("A", 600<<10) + `"}`
+	fuzzedMethod{request: &pb.PutRequest{}}.compare(t, []byte(body), nil, false)
+}
+
+func (m fuzzedMethod) compare(t *testing.T, body, splits []byte, knownLength bool) {
+	length := -1
+	if knownLength {
+		length = len(body)
+	}
+	want, wantErr := m.decodeLikeEtcd(body)
+	got, err := m.receiveAll(t, &splitReader{body, splits}, length)
+	if status.Code(err) == codes.ResourceExhausted || err == mvcc.ErrTooManyOperations {
+		require.True(t, mayExceedLimits(body), "a small request was refused: %v", err)
+		require.LessOrEqual(t, len(got), len(want), "accepted requests")
+	} else {
+		require.Equal(t, status.Code(wantErr), status.Code(err), "etcd: %v, jsonReader: %v", wantErr, err)
+		require.Len(t, got, len(want), "accepted requests")
+	}
+	for i := range got {
+		require.True(t, proto.Equal(want[i], got[i]), "request %d is %v instead of %v", i, got[i], want[i])
+	}
 }
 
 func mayExceedLimits(body []byte) bool {
