@@ -156,7 +156,7 @@ type Config struct {
 	// the reopening.
 	events *admin.Events
 	// tokens is passed on too, because some clients never log in again.
-	tokens *guard.Tokens
+	tokens *backend.Tokens
 }
 
 // LogComponent is the log attribute key that identifies a component of the node. The other

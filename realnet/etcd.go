@@ -24,7 +24,7 @@ func (s *Server) startEtcd(ls *listeners, audit *guard.Audit) {
 	defer s.etcdStarting.Done()
 	c := &s.cfg
 	if c.tokens == nil {
-		c.tokens = guard.NewTokens(c.EtcdTokenTTL)
+		c.tokens = backend.NewTokens(c.EtcdTokenTTL)
 	}
 	var shared backend.Native
 	if c.sharesClientPort() {

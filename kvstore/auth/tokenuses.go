@@ -3,8 +3,6 @@ package auth
 import (
 	"maps"
 	"time"
-
-	"github.com/openvstorage/arakoon-go/core"
 )
 
 const (
@@ -24,33 +22,33 @@ const (
 type TokenUses struct {
 	Lifetime time.Duration
 
-	lastUse map[string]map[int64]core.Time // by user, and then by the time of the login
-	sweepAt core.Time                      // time at which to forget the tokens that have expired
+	lastUse map[string]map[int64]time.Duration // by user, and then by the time of the login
+	sweepAt time.Duration                      // time at which to forget the tokens that have expired
 }
 
 // Use reports whether a token has not expired, and extends it if so. The token must have been verified with
 // Policy.LoginOf, which also returns user and issued.
 //
-// wall is the node's wall clock in Unix milliseconds, and now its monotonic clock. The wall clock matters only until
-// the first recorded use. A token from a node whose clock is ahead is accepted if the difference is less than
-// the lifetime.
-func (u *TokenUses) Use(user string, issued, wall int64, now core.Time) bool {
+// wall is the node's wall clock in Unix milliseconds, and now is the time since its start on a monotonic clock. The
+// wall clock matters only until the first recorded use. A token from a node whose clock is ahead is accepted if the
+// difference is less than the lifetime.
+func (u *TokenUses) Use(user string, issued, wall int64, now time.Duration) bool {
 	lifetime := u.Lifetime + useResolution
 	if now >= u.sweepAt {
-		u.sweep(now.Add(-lifetime))
-		u.sweepAt = now.Add(lifetime)
+		u.sweep(now - lifetime)
+		u.sweepAt = now + lifetime
 	}
 	tokens := u.lastUse[user]
 	last, recorded := tokens[issued]
 	age := max(wall-issued, issued-wall)
 	switch {
-	case recorded && now.Sub(last) < lifetime:
+	case recorded && now-last < lifetime:
 	case age >= lifetime.Milliseconds():
 		return false
 	case age < useResolution.Milliseconds() || len(tokens) >= maxUsedTokens:
 		return true
 	case tokens == nil:
-		tokens = map[int64]core.Time{}
+		tokens = map[int64]time.Duration{}
 		u.lastUse[user] = tokens
 	}
 	tokens[issued] = now
@@ -58,12 +56,12 @@ func (u *TokenUses) Use(user string, issued, wall int64, now core.Time) bool {
 }
 
 // sweep forgets the tokens that have not been used after the given time.
-func (u *TokenUses) sweep(usedBy core.Time) {
+func (u *TokenUses) sweep(usedBy time.Duration) {
 	if u.lastUse == nil {
-		u.lastUse = map[string]map[int64]core.Time{}
+		u.lastUse = map[string]map[int64]time.Duration{}
 	}
-	maps.DeleteFunc(u.lastUse, func(_ string, tokens map[int64]core.Time) bool {
-		maps.DeleteFunc(tokens, func(_ int64, last core.Time) bool { return last <= usedBy })
+	maps.DeleteFunc(u.lastUse, func(_ string, tokens map[int64]time.Duration) bool {
+		maps.DeleteFunc(tokens, func(_ int64, last time.Duration) bool { return last <= usedBy })
 		return len(tokens) == 0
 	})
 }

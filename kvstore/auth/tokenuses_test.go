@@ -5,13 +5,11 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/openvstorage/arakoon-go/core"
 )
 
 // useAt uses a token on a node whose two clocks both show the given time.
 func useAt(u *TokenUses, user string, issued, now time.Duration) bool {
-	return u.Use(user, issued.Milliseconds(), now.Milliseconds(), core.Time(now))
+	return u.Use(user, issued.Milliseconds(), now.Milliseconds(), now)
 }
 
 func TestTokenUses_TheLifetimeCountsFromTheLastUse(t *testing.T) {
@@ -36,7 +34,7 @@ func TestTokenUses_TheWallClockMattersOnlyBeforeTheFirstUse(t *testing.T) {
 	u := &TokenUses{Lifetime: time.Minute}
 	require.False(t, useAt(u, "alice", time.Hour, 0), "a token from the future")
 	require.True(t, useAt(u, "alice", time.Minute, 0))
-	require.True(t, u.Use("alice", time.Minute.Milliseconds(), time.Hour.Milliseconds(), core.Time(time.Second)))
+	require.True(t, u.Use("alice", time.Minute.Milliseconds(), time.Hour.Milliseconds(), time.Second))
 }
 
 // Limit: Login tokens in use

@@ -86,7 +86,7 @@ type Config struct {
 	// the default.
 	ProgressPeriod time.Duration
 	// Tokens decides which login tokens have expired.
-	Tokens *guard.Tokens
+	Tokens *Tokens
 	// EtcdLimits limits a single request.
 	EtcdLimits etcdlimits.Options
 	// MasterEnables is true if the master enables the etcd key space without a command.
