@@ -60,21 +60,16 @@ func (c *conn) Admit(ctx context.Context, method string) (transport.Call, error)
 
 // admit acquires a slot for the call, or a position in the queue for slots. It does not block.
 func (c *call) admit(ctx context.Context) error {
-	// When a token expires, all callers of its client log in again at once. These calls have no session.
-	payer := c.account
-	if c.session == nil {
-		payer = c.conn.Account()
-	}
 	if c.kind != admission.ShortCall && c.conn.longCalls.Load() >= c.conn.server.cfg.Gate.ConnCalls(c.kind) {
 		return errTooManyStreams
 	}
 	if c.kind == admission.OpenEndedCall {
-		c.openEnded = payer.NewClaim(admission.OpenEndedCalls)
+		c.openEnded = c.account.NewClaim(admission.OpenEndedCalls)
 		if !c.openEnded.Resize(transport.SlotsOf(ctx)) {
 			return errTooManyStreams
 		}
 	}
-	c.slot = payer.NewClaim(admission.Streams)
+	c.slot = c.account.NewClaim(admission.Streams)
 	if c.slot.Resize(1) {
 		return nil
 	}
@@ -84,6 +79,12 @@ func (c *call) admit(ctx context.Context) error {
 	c.spare = mayBeCheck && c.conn.usesSpare.CompareAndSwap(false, true)
 	if c.spare {
 		return nil
+	}
+	// When a token expires, all callers of its client log in again at once. The user of the connection pays for their
+	// wait, but not for their slots, because a proxy also sends the calls of unauthenticated clients over it.
+	payer := c.account
+	if c.session == nil {
+		payer = c.conn.Account()
 	}
 	c.queued = payer.NewClaim(admission.QueuedCalls)
 	if !c.queued.Resize(1) {

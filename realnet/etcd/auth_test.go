@@ -253,15 +253,15 @@ func TestPasswords_ABurstOfLoginsIsNotRefused(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, logins.Wait())
 
-	// From now on, the connection's calls without a token have the limits of its user.
+	// From now on, the connection's calls without a token wait in the queue of its user, but take none of its slots.
 	port.sessions.mu.Lock()
 	server := slices.Collect(maps.Keys(port.sessions.byConn))[0]
 	port.sessions.mu.Unlock()
 	for range 1000 {
-		admitted, err := server.Admit(c.ctx, pb.Auth_Authenticate_FullMethodName)
+		_, err := server.Admit(c.ctx, pb.Auth_Authenticate_FullMethodName)
 		require.NoError(t, err)
-		require.Nil(t, admitted.(*call).queued)
 	}
+	require.LessOrEqual(t, c.pool(0, "streams").Held, int64(16))
 }
 
 // A client logs in again after the error for an invalid token, but gives up after a denial.

@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"context"
 	"errors"
 	"io"
 
@@ -76,28 +77,39 @@ func receiveKeepAlives(stream pb.Lease_LeaseKeepAliveServer, ids chan<- int64) e
 }
 
 // keepAlive renews the first lease together with those that are waiting in more, and responds in order.
-//
-// Each further keep-alive counts as a call until the batch has been sent. A client with thousands of streams
-// could otherwise fill the node's queue of queries.
 func (s *Server) keepAlive(stream pb.Lease_LeaseKeepAliveServer, first int64, more <-chan int64) error {
-	ctx := stream.Context()
-	slots := callerOf(ctx).account.NewClaim(admission.Streams)
-	defer slots.Release()
-	batch := []*leaseQuery{{id: first}}
-	for len(more) > 0 && len(batch) < maxKeepAliveBatch && slots.Resize(int64(len(batch))) {
-		batch = append(batch, &leaseQuery{id: <-more})
-	}
-	if err := s.consult(ctx, batch, true); err != nil {
-		return err
-	}
-	for _, q := range batch {
-		if q.refusal != nil {
-			return q.refusal
-		}
-		response := &pb.LeaseKeepAliveResponse{Header: s.header(q.status.Revision), ID: q.id, TTL: q.status.Lease.TTL}
-		if err := stream.Send(response); err != nil {
+	renewals, refusal := s.renew(stream.Context(), first, more)
+	for _, r := range renewals {
+		if err := stream.Send(&pb.LeaseKeepAliveResponse{Header: s.header(r.revision), ID: r.id, TTL: r.ttl}); err != nil {
 			return err
 		}
 	}
-	return nil
+	return refusal
+}
+
+// renewal is the result of a keep-alive. It is small, because no claim pays for it while it waits for the client.
+type renewal struct{ id, ttl, revision int64 }
+
+// renew returns the results of a batch up to the first keep-alive that has failed, and the error of that one.
+//
+// Each further keep-alive counts as a queued call while it is in flight. A client with thousands of streams could
+// otherwise fill the node's queue of queries.
+func (s *Server) renew(ctx context.Context, first int64, more <-chan int64) ([]renewal, error) {
+	queued := callerOf(ctx).account.NewClaim(admission.QueuedCalls)
+	defer queued.Release()
+	batch := []*leaseQuery{{id: first}}
+	for len(more) > 0 && len(batch) < maxKeepAliveBatch && queued.Resize(int64(len(batch))) {
+		batch = append(batch, &leaseQuery{id: <-more})
+	}
+	if err := s.consult(ctx, batch, true); err != nil {
+		return nil, err
+	}
+	renewals := make([]renewal, 0, len(batch))
+	for _, q := range batch {
+		if q.refusal != nil {
+			return renewals, q.refusal
+		}
+		renewals = append(renewals, renewal{id: q.id, ttl: q.status.Lease.TTL, revision: q.status.Revision})
+	}
+	return renewals, nil
 }

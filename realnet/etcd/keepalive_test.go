@@ -40,11 +40,14 @@ type recordingStream struct {
 	pb.Lease_LeaseKeepAliveServer
 	ctx context.Context
 	ids []int64
+	// sending is called for each response.
+	sending func()
 }
 
 func (s *recordingStream) Context() context.Context { return s.ctx }
 
 func (s *recordingStream) Send(r *pb.LeaseKeepAliveResponse) error {
+	s.sending()
 	s.ids = append(s.ids, r.ID)
 	return nil
 }
@@ -67,13 +70,16 @@ func TestKeepAlive_WaitingRequestsShareARoundTripWithinTheClientsShare(t *testin
 			waiting <- 2 + id
 			want = append(want, 2+id)
 		}
-		stream := &recordingStream{ctx: ctx}
+		before := c.pool(follower, "queued_calls").Held
+		stream := &recordingStream{ctx: ctx, sending: func() {
+			require.Equal(t, before, c.pool(follower, "queued_calls").Held, "a client that does not read would keep the claim")
+		}}
 		server := &Server{cfg: cfg, node: &gatheringNode{Node: port.node, missing: batch}}
 		require.NoError(t, server.keepAlive(stream, 1, waiting))
 		require.Equal(t, want[:batch], stream.ids)
 	}
 	serves(maxKeepAliveBatch)
-	for account.NewClaim(admission.Streams).Resize(1) {
+	for account.NewClaim(admission.QueuedCalls).Resize(1) {
 	}
 	serves(1)
 }

@@ -87,5 +87,5 @@ func (c *conn) reportViolation(code http2.ErrCode) {
 	c.closeStreamsLocked()
 	c.mu.Unlock()
 	_ = c.socket.SetReadDeadline(time.Now().Add(lingerTime)) // any error also makes the read fail
-	_, _ = io.CopyN(io.Discard, c.socket, freeWindowBytes)   // the connection is closed in any case
+	_, _ = io.CopyN(io.Discard, c.socket, minWindowBytes)    // the connection is closed in any case
 }

@@ -236,6 +236,7 @@ func (st *stream) awaitBody(ctx context.Context, size int, claim *guard.Claim, o
 	} else {
 		st.body = arrived[:size:size]
 		st.setEarlyLocked(arrived[size:])
+		st.refillWindowLocked() // a client cannot even end its stream while the window is negative
 	}
 	done := func() bool { return st.ended || st.missingLocked() == 0 && (!only || len(st.early) > 0) }
 	if !done() {

@@ -111,6 +111,7 @@ func (st *stream) serve() {
 		st.call.Close()
 	}
 	<-c.handlers
+	c.setWindowLocked(c.input.open) // a login may have given the client a role
 	st.wakeWriterLocked()
 }
 
@@ -140,6 +141,9 @@ func (st *stream) closeLocked() {
 	st.unsent = nil
 	st.moveToLocked(nil)
 	delete(st.conn.streams, st.id)
+	if !st.desc.ServerStreams {
+		st.conn.input.shortCalls--
+	}
 	if st.conn.refusing {
 		st.conn.writer.wake.raise() // the connection may be finished
 	}

@@ -7,6 +7,7 @@ import (
 	"golang.org/x/net/http2"
 
 	"github.com/openvstorage/arakoon-go/core/admission"
+	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/transport"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 )
 
@@ -17,44 +18,64 @@ import (
 // Thousands of streams could hold too much in that way, but only as far as the window of their connection allows.
 // The connection therefore pays for its own window and for the excess that its streams hold:
 //
-//	      the Gate refuses the claim, or wants it back
-//	wide ----------------------------------------------> narrow
-//	     <----------------------------------------------
-//	      data arrives, and the Gate grants the claim
+//	      the Gate refuses the claim, or memory is short
+//	wide ------------------------------------------------> narrow
+//	     <------------------------------------------------
+//	      the client is active, and the Gate grants the claim
 //
 // A narrow connection is slower, but its requests neither fail nor wait for each other. The window of the connection
-// is refunded on receipt in both states, so that a stream that waits does not hold up the others.
+// is refunded on receipt in both states, so that a stream that waits does not hold up the others. The Gate grants
+// no claim to a caller without a role.
 
 const (
 	narrowWindowBytes = 8 << 10
 	// wideWindowBytes is enough for a value of 64 KiB and its key.
 	wideWindowBytes = 68 << 10
-	// freeWindowBytes is the window of a connection with one call at a time. It needs no claim, because the limit on
-	// connections bounds the total. It exceeds defaultWindowBytes, which a client may send before it sees our settings.
-	freeWindowBytes = 72 << 10
-	// maxWindowBytes is the largest window of a connection.
+	// minWindowBytes and maxWindowBytes bound the size to which the window of a connection is refunded.
+	minWindowBytes = 72 << 10
 	maxWindowBytes = 4 << 20
-	// framesPerStream is the number of frames for which each further stream enlarges the window of its connection.
+	// framesPerCall is the number of frames by which each further short call enlarges the window of its connection.
 	// It also covers the calls that are still on their way.
-	framesPerStream = 16
-	// claimUnitBytes is the multiple to which a claim is rounded up, so that most frames do not change it.
-	claimUnitBytes = 64 << 10
-	// reclaimPeriod is the time between two checks whether other connections need the memory of a claim.
+	framesPerCall = 16
+	// claimUnitBytes is the multiple to which a claim is rounded up, so that most small frames do not change it.
+	claimUnitBytes = 8 << 10
+	// Every reclaimPeriod, a connection gives up its claim unless the Gate has spareBytes more for it.
 	reclaimPeriod = 10 * time.Second
+	spareBytes    = 1 << 20
+	// lateInputTime is how long a narrow connection keeps its claim after the client's acknowledgement. Go's net/http
+	// reserves a part of the window before it writes a frame, and may write the acknowledgement in between.
+	lateInputTime = 2 * time.Second
 )
 
 // receiveWindow is the state of flow control for the client's input. It is guarded by conn.mu.
 //
-// While the client may be using wide windows, excess + open <= freeWindowBytes + paid.
+// While the connection is wide, excess + open <= paid.
 type receiveWindow struct {
 	open           int // amount that the client may still send on the connection
 	perStream      int // initial window of a stream: narrowWindowBytes or wideWindowBytes
 	unacknowledged int // number of our SETTINGS frames that the client has not acknowledged
 	excess         int // sum of stream.excess
+	shortCalls     int // number of streams with at most one response
 
 	claim   *guard.Claim // for admission.Windows
 	paid    int          // size of claim
 	reclaim *time.Timer  // non-nil while a call of reclaimWindow is scheduled
+}
+
+// sendFirstFrames queues the frames with which the server begins a connection.
+func (c *conn) sendFirstFrames() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	in := &c.input
+	*in = receiveWindow{open: minWindowBytes, perStream: narrowWindowBytes, unacknowledged: 1}
+	if c.payLocked(in.open) {
+		in.perStream = wideWindowBytes
+	}
+	c.writer.sendSettings(
+		http2.Setting{ID: http2.SettingMaxConcurrentStreams, Val: c.server.cfg.MaxStreams},
+		http2.Setting{ID: http2.SettingMaxHeaderListSize, Val: transport.MaxHeaderBytes},
+		http2.Setting{ID: http2.SettingInitialWindowSize, Val: uint32(in.perStream)})
+	c.writer.send(http2.FrameWindowUpdate, 0, minWindowBytes-defaultWindowBytes)
 }
 
 // chargeDataLocked subtracts a DATA frame of n bytes from the window of the connection, and refunds it if the client
@@ -69,20 +90,22 @@ func (c *conn) chargeDataLocked(st *stream, n int) error {
 	if st != nil {
 		needed += st.missingLocked() + st.expected
 	}
-	target := needed + freeWindowBytes - wideWindowBytes + max(len(c.streams)-1, 0)*framesPerStream*n
+	target := needed + minWindowBytes - wideWindowBytes + max(in.shortCalls-1, 0)*framesPerCall*n
 	open := in.open
 	if open < min(needed, maxWindowBytes/2) || open < min(target, maxWindowBytes)/2 {
 		open = target
 	}
 	c.setWindowLocked(open)
-	if in.excess > freeWindowBytes+in.paid {
-		return errOverflow // the client ignores the narrow windows
+	// A client that has not yet seen our settings assumes the default window for its streams. The default window
+	// of the connection limits the total that it can send in that time.
+	if in.excess > in.paid+defaultWindowBytes {
+		return errOverflow
 	}
 	return nil
 }
 
 // setWindowLocked raises the window of the connection to open, and selects the windows of the streams for which the
-// connection can pay. It must also be called when the excess has fallen.
+// connection can pay.
 func (c *conn) setWindowLocked(open int) {
 	in := &c.input
 	increment := min(open, maxWindowBytes) - in.open
@@ -94,10 +117,6 @@ func (c *conn) setWindowLocked(open int) {
 	} else {
 		c.setStreamWindowsLocked(narrowWindowBytes)
 	}
-	// Until the acknowledgement, input for the wide windows may be on its way.
-	if in.perStream == narrowWindowBytes && in.unacknowledged == 0 {
-		c.payLocked(in.excess) // this fails only if the client ignores the narrow windows
-	}
 	// The client must learn of narrow windows before it can use an increment that has not been paid for.
 	if increment > 0 {
 		c.writer.send(http2.FrameWindowUpdate, 0, uint32(increment))
@@ -107,7 +126,7 @@ func (c *conn) setWindowLocked(open int) {
 // payLocked tries to resize the claim so that it covers the given amount of input, and reports whether it does.
 func (c *conn) payLocked(input int) bool {
 	in := &c.input
-	size := (max(input-freeWindowBytes, 0) + claimUnitBytes - 1) / claimUnitBytes * claimUnitBytes
+	size := (input + claimUnitBytes - 1) / claimUnitBytes * claimUnitBytes
 	if size == in.paid {
 		return true
 	}
@@ -124,8 +143,8 @@ func (c *conn) payLocked(input int) bool {
 	return true
 }
 
-// reclaimWindow makes a connection narrow if it holds a claim while memory is short. HTTP/2 cannot take back the
-// window of a connection, so a client that has become idle would otherwise keep its claim forever.
+// reclaimWindow makes a connection narrow if memory is short, and shrinks the claim of one that is narrow. HTTP/2
+// cannot take back the window of a connection, so a client that has become idle would otherwise keep its claim forever.
 func (c *conn) reclaimWindow() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -135,9 +154,13 @@ func (c *conn) reclaimWindow() {
 		return
 	}
 	in.reclaim.Reset(reclaimPeriod)
-	if in.claim.Resize(int64(in.paid + maxWindowBytes)) {
+	switch {
+	case in.unacknowledged > 0 && in.perStream == narrowWindowBytes: // input for the wide windows may be on its way
+	case in.perStream == narrowWindowBytes:
+		c.payLocked(min(in.excess, in.paid))
+	case in.claim.Resize(int64(in.paid + spareBytes)):
 		in.claim.Resize(int64(in.paid))
-	} else {
+	default:
 		c.setStreamWindowsLocked(narrowWindowBytes)
 	}
 }
@@ -159,15 +182,16 @@ func (c *conn) setStreamWindowsLocked(size int) {
 func (c *conn) settingsAcknowledgedLocked() {
 	in := &c.input
 	in.unacknowledged = max(in.unacknowledged-1, 0)
-	if in.perStream == narrowWindowBytes && in.unacknowledged == 0 {
-		c.payLocked(in.excess)
+	if in.perStream == narrowWindowBytes && in.reclaim != nil {
+		in.reclaim.Reset(lateInputTime)
 	}
 }
 
 // setEarlyLocked replaces st.early and accounts for its memory. The remainder of a large buffer keeps the whole
-// buffer alive, so the excess falls only when that remainder is small enough to be copied.
+// buffer alive, so the excess falls only when that remainder is small enough to be copied. The claim of an HTTP
+// handler pays for the part of the body that it expects.
 func (st *stream) setEarlyLocked(early []byte) {
-	excess := max(len(early)-narrowWindowBytes, st.excess)
+	excess := max(len(early)-narrowWindowBytes-st.expected, st.excess)
 	switch {
 	case len(early) == 0:
 		early = nil // an idle stream keeps no buffer

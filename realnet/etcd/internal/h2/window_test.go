@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"net"
+	"net/http"
 	"slices"
 	"testing"
 
@@ -16,6 +17,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/openvstorage/arakoon-go/core/admission"
+	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/transport"
 	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/transport/transporttest"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
@@ -122,7 +124,7 @@ func TestWindows_ARequestOf64KiBTakesOneRoundTrip(t *testing.T) {
 		raw.sendPut(id, size)
 		require.Equal(t, "0", raw.awaitStatus(id))
 	}
-	require.Zero(t, p.Held("windows"), "one call at a time leaves no claim behind")
+	require.LessOrEqual(t, p.Held("windows"), int64(minWindowBytes), "one call at a time needs the smallest claim")
 }
 
 // fillWindows sends puts that cannot be admitted until the server makes the windows narrow. It returns the next stream.
@@ -144,13 +146,14 @@ func TestWindows_BecomeNarrowBeforeUnadmittedInputExceedsItsMemory(t *testing.T)
 	next := raw.fillWindows(size)
 	puts := int64(next / 2)
 	require.Greater(t, puts, int64(4))
-	require.GreaterOrEqual(t, freeWindowBytes+p.Held("windows"), puts*(size-narrowWindowBytes))
+	require.GreaterOrEqual(t, p.Held("windows"), puts*(size-narrowWindowBytes))
 
 	releaseRequests()
 	for range puts {
 		for !await[*http2.MetaHeadersFrame](raw).StreamEnded() {
 		}
 	}
+	raw.server.reclaimWindow()
 	raw.Call(next, pb.KV_Range_FullMethodName, &pb.RangeRequest{})
 	raw.sync()
 	require.Equal(t, wideWindowBytes, raw.perStream, "the memory is free again")
@@ -173,18 +176,78 @@ func TestWindows_AClientThatIgnoresThemIsDisconnected(t *testing.T) {
 	p.AwaitAllReleased()
 }
 
-func TestWindows_AnIdleConnectionReturnsItsClaimIfMemoryIsShort(t *testing.T) {
+func TestWindows_AnIdleConnectionReturnsItsClaimOnlyIfMemoryIsShort(t *testing.T) {
 	t.Parallel()
 	p := newPort(t)
 	raw := newRawPeer(p)
-	raw.Send(callHeaders(1, pb.KV_Put_FullMethodName))
-	raw.sendPut(3, 60_000)
-	require.Equal(t, "0", raw.awaitStatus(3))
-	require.Positive(t, p.Held("windows"))
-	raw.server.reclaimWindow()
-	raw.sync()
+	reclaim := func() {
+		raw.server.reclaimWindow()
+		raw.sync()
+	}
+	reclaim()
+	require.Equal(t, wideWindowBytes, raw.perStream)
+	release := p.Exhaust(admission.Windows, claimUnitBytes)
+	reclaim()
 	require.Equal(t, narrowWindowBytes, raw.perStream)
+	release()
+	reclaim()
 	require.Zero(t, p.Held("windows"))
+}
+
+func TestWindows_ANarrowConnectionKeepsItsClaimForLateInput(t *testing.T) {
+	t.Parallel()
+	p := newPort(t)
+	c := newRawPeer(p).server
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.setStreamWindowsLocked(narrowWindowBytes)
+	c.settingsAcknowledgedLocked()
+	require.EqualValues(t, minWindowBytes, p.Held("windows"))
+}
+
+func TestWindows_AStreamWhoseWindowHasBecomeNegativeCanStillEnd(t *testing.T) {
+	t.Parallel()
+	p := newPort(t)
+	releaseRequests := p.Exhaust(admission.Requests, admission.SmallBytes)
+	raw := newRawPeer(p)
+	frames := raw.put(1, 60_000)
+	end := len(frames) - frameHeaderBytes
+	raw.Send(frames[:end])
+	raw.sync()
+	p.Exhaust(admission.Windows, claimUnitBytes)
+	raw.server.reclaimWindow()
+	releaseRequests()
+	for await[*http2.WindowUpdateFrame](raw).StreamID != 1 {
+	}
+	raw.Send(frames[end:])
+	require.Equal(t, "0", raw.awaitStatus(1))
+}
+
+func TestWindows_AnExpectedBodyNeedsNoFurtherClaim(t *testing.T) {
+	t.Parallel()
+	const size = 20 * maxFrameBytes
+	arrived := make(chan struct{})
+	cfg := testConfig
+	cfg.HTTP = func(e transport.Exchange, r *http.Request) {
+		e.Expect(size)
+		select {
+		case <-arrived:
+			echoBody(e, r)
+		case <-r.Context().Done():
+		}
+	}
+	p := newPortWith(t, cfg)
+	p.Exhaust(admission.Windows, claimUnitBytes)
+	raw := newRawPeer(p)
+	raw.Send(postHeaders(1, ""))
+	for raw.window < size {
+		await[*http2.WindowUpdateFrame](raw)
+	}
+	raw.Send(bytes.Repeat(frame(dataFrame, 0, 1, make([]byte, maxFrameBytes)), size/maxFrameBytes),
+		frame(dataFrame, endStreamFlag, 1, nil))
+	raw.sync()
+	close(arrived)
+	require.Equal(t, "200", field(await[*http2.MetaHeadersFrame](raw), ":status"))
 }
 
 func TestWindows_ConcurrentRequestsOfAllSizesSucceedWhileTheWindowsChange(t *testing.T) {

@@ -9,8 +9,6 @@ import (
 
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
-
-	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/transport"
 )
 
 const (
@@ -46,18 +44,12 @@ type frameWriter struct {
 	block   bytes.Buffer
 }
 
-// init queues the first frames of a connection.
-func (w *frameWriter) init(maxStreams uint32) {
+func (w *frameWriter) init() {
 	w.wake.c = make(chan struct{}, 1)
 	w.ackTimer = time.AfterFunc(pingAckDelay, w.wake.raise)
 	w.window = defaultWindowBytes
 	w.initialWindow = defaultWindowBytes
 	w.encoder = hpack.NewEncoder(&w.block)
-	w.sendSettings(
-		http2.Setting{ID: http2.SettingMaxConcurrentStreams, Val: maxStreams},
-		http2.Setting{ID: http2.SettingMaxHeaderListSize, Val: transport.MaxHeaderBytes},
-		http2.Setting{ID: http2.SettingInitialWindowSize, Val: wideWindowBytes})
-	w.send(http2.FrameWindowUpdate, 0, freeWindowBytes-defaultWindowBytes)
 }
 
 func (w *frameWriter) sendSettings(settings ...http2.Setting) {
