@@ -168,7 +168,7 @@ var (
 	BugMasterReadsBehind       = bug("master-reads-behind", "seed 130000000000016", "one-lease-holder,linearizable", "the master serves reads before it has applied an update that a follower has acknowledged")
 	BugReadsDuringReplay       = bug("reads-during-replay", "seed 130000000000015", "fresh-reads", "a restarted node serves reads while it replays its log")
 	BugReplayEndsAtContact     = bug("replay-ends-at-contact", "seed 8", "reads-after-restart", "a restarted node serves reads once it has applied the commit index that a master has announced")
-	BugGraceIgnoresMaster      = bug("grace-ignores-master", "seed 1", "reads-after-restart", "the grace period of a restarted node ends although the node has reached a master")
+	BugGraceIgnoresMaster      = bug("grace-ignores-master", "replay --go-on --quiet ci:2", "reads-after-restart", "the grace period of a restarted node ends although the node has reached a master")
 	BugKeepAliveBeforeGrant    = bug("keep-alive-before-grant", "seed 110000000000167", "client-leases", "the master evaluates a keep-alive before it has applied the grant that a follower has acknowledged")
 
 	// Responses to an earlier process or request.
