@@ -294,7 +294,7 @@ var (
 	BugLearnerRests          = bug("learner-rests", "test TestSnapshot_ALearnerFetchesTheEntriesAfterIt", "", "a learner stops fetching entries after it has installed a snapshot")
 	BugLengthUnchecked       = bug("length-unchecked", "schedule", "liveness", "the length in a frame header is trusted without verifying its checksum")
 	BugMovedIsGone           = bug("moved-is-gone", "test TestInstall_AReadOfEntriesThatHaveMovedIsRepeated core/replica", "", "a node discards its state if it reads its log while a snapshot installation recreates the log")
-	BugHeaderOverwritten     = bug("header-overwritten", "seed 233", "exact-recovery", "a segment that is rewritten during recovery gets a header that lists the wrong records for the preceding batch")
+	BugHeaderOverwritten     = bug("header-overwritten", "seed 274", "exact-recovery", "a segment that is rewritten during recovery gets a header that lists the wrong records for the preceding batch")
 	BugFlightByCount         = bug("flight-by-count", "schedule", "bounded-resources", "undecided values are limited only by count, not by size, so promises can become too large to send")
 	BugKeyByBeginning        = bug("key-by-beginning", "schedule", "same-state", "a key of exactly the maximum inline length is confused with a longer key that has it as a prefix")
 	BugQueueWaitsOn          = bug("queue-waits-on", "schedule", "answer-in-time", "an update waits without a timeout for a slow pipeline")
