@@ -253,15 +253,16 @@ func TestPasswords_ABurstOfLoginsIsNotRefused(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, logins.Wait())
 
-	// From now on, the connection's calls without a token wait in the queue of its user, but take none of its slots.
+	// From now on, the connection's calls without a token have a long queue, but cannot use up the shares of its user.
 	port.sessions.mu.Lock()
 	server := slices.Collect(maps.Keys(port.sessions.byConn))[0]
 	port.sessions.mu.Unlock()
-	for range 1000 {
-		_, err := server.Admit(c.ctx, pb.Auth_Authenticate_FullMethodName)
-		require.NoError(t, err)
+	for err == nil {
+		_, err = server.Admit(c.ctx, pb.Auth_Authenticate_FullMethodName)
 	}
+	require.Greater(t, c.pool(0, "queued_calls").Held, int64(3000))
 	require.LessOrEqual(t, c.pool(0, "streams").Held, int64(16))
+	require.True(t, server.holder.Load().account.NewClaim(admission.QueuedCalls).Resize(maxKeepAliveBatch/2))
 }
 
 // A client logs in again after the error for an invalid token, but gives up after a denial.

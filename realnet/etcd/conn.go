@@ -81,7 +81,7 @@ func (c *conn) AwaitTurn() error { return c.pacer.Wait(admission.RequestCost) }
 // Account implements transport.Client.
 func (c *conn) Account() *guard.Account {
 	if se := c.holder.Load(); se != nil {
-		return se.account
+		return se.connAccount
 	}
 	return c.account
 }

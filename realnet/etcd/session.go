@@ -23,8 +23,11 @@ type session struct {
 	server  *Server
 	login   auth.Login
 	account *guard.Account
-	ctx     context.Context // cancelled when the session ends
-	end     func()
+	// connAccount pays for the connection's windows and for its queued calls without a token. Its share is not that
+	// of account, because a proxy also sends the calls of unauthenticated clients over the connection.
+	connAccount *guard.Account
+	ctx         context.Context // cancelled when the session ends
+	end         func()
 	// accepted is the last policy that was found to accept the login.
 	accepted atomic.Pointer[auth.Policy]
 }
@@ -81,6 +84,7 @@ func (c *conn) openSession(login auth.Login) *session {
 	}
 	se := &session{server: c.server, login: login}
 	se.account = c.server.cfg.Gate.Open(login.User, c.RemoteAddr(), se.hasRole)
+	se.connAccount = c.server.cfg.Gate.Open(login.User+" (connections)", c.RemoteAddr(), se.hasRole)
 	se.ctx, se.end = context.WithCancel(context.Background())
 	all.byConn[c] = append(all.byConn[c], se)
 	c.pruneSessionsLocked() // the connection may have been closed or the password changed since the check
@@ -108,6 +112,7 @@ func (c *conn) pruneSessionsLocked() {
 		if c.ctx.Err() != nil || !se.validIn(s.node.Policy()) {
 			se.end()
 			se.account.Close()
+			se.connAccount.Close()
 			continue
 		}
 		valid = append(valid, se)
