@@ -89,6 +89,7 @@ func TestConfirm_ARequestCountsOnlyWithTheMastersBallot(t *testing.T) {
 				change(&request.Promised)
 			case *core.Query:
 				change(&request.Promised)
+			default:
 			}
 			return env.Msg.Kind() == core.KindConfirmed
 		}
