@@ -5,7 +5,8 @@
 // Most rules are rows of a table that also gives the reason for the rule. The tests verify that
 // each rule can fail. The rules are in these files:
 //
-//	imports.go    allowed dependencies between packages; start here
+//	imports.go    allowed dependencies between the layers of packages; start here
+//	modules.go    allowed third-party modules
 //	bans.go       constructs that would make the simulated code nondeterministic
 //	advice.go     advice for operators stays out of core
 //	commands.go   how commands load the configuration and write files
