@@ -69,11 +69,11 @@ mutants: ## Verify that the checks detect every injected bug (ARGS="--seek 1000"
 	@.ci/step mutants .ci/mutants $(ARGS)
 
 tla: ## Check the TLA+ models, which requires Java and Maven (ARGS="--tier all", "--traces 100")
-	@go build -buildvcs=false -o bin/tlacheck ./cmd/internal/tlacheck
+	@go build -buildvcs=false -o bin/tlacheck ./cmd/tools/tlacheck
 	@bin/tlacheck $(ARGS)
 
 prove: ## Prove the protocol's theorems with Z3, which requires Python with pip (ARGS="--only Commit/ -v", "--cvc5")
-	@go run ./cmd/internal/prove $(ARGS)
+	@go run ./cmd/tools/prove $(ARGS)
 
 ##@ Real processes
 

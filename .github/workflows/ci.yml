@@ -53,7 +53,7 @@ jobs:
           java-version: "17"
       - run: make tla
       - run: make tla ARGS="--tier nightly"
-      - run: go test -count=1 -tags solvers ./cmd/internal/prove
+      - run: go test -count=1 -tags solvers ./cmd/tools/prove
 
   # The etcd suite and the benchmarks are a separate module that is too large to compile for
   # every change.
@@ -66,7 +66,7 @@ jobs:
       - uses: actions/setup-go@v5
         with:
           go-version-file: go.mod
-      - run: go vet -C cmd/arakoon/e2e/etcd -tags e2e ./...
+      - run: go vet -C cmd/e2e/etcd -tags e2e ./...
       - run: make e2e SUITE=etcd SHORT=1
         env:
           ARAKOON_E2E_NO_SKIP: "1"

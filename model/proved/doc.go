@@ -1,6 +1,6 @@
 // Package proved executes the protocol of tla/TLogProof.tla, for which "make prove" proves the theorems.
 //
-// The file module.go is generated from that module by "go run ./cmd/internal/prove --generate". It has
+// The file module.go is generated from that module by "go run ./cmd/tools/prove --generate". It has
 // a field of [State] for each variable, an [Action] for each step, and a [Property] for each invariant
 // and theorem. A caller executes a step by calling Check and, if that returns nil, Apply.
 //

@@ -1,4 +1,4 @@
-// Code generated from TLogProof.tla by "go run ./cmd/internal/prove --generate". DO NOT EDIT.
+// Code generated from TLogProof.tla by "go run ./cmd/tools/prove --generate". DO NOT EDIT.
 
 package proved
 

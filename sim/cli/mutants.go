@@ -239,7 +239,7 @@ func failedTests(ctx context.Context, name, pkg, inject string) []string {
 // passes. A negative control is a test that injects a bug itself and passes only if the bug is
 // detected.
 func passedControl(ctx context.Context, name, suite string) []string {
-	cmd := exec.CommandContext(ctx, "go", "test", "-count=1", "-vet=off", "-tags", "e2e", "-short", "-v", "-run", "^"+name+"$", "./cmd/arakoon/e2e/"+suite)
+	cmd := exec.CommandContext(ctx, "go", "test", "-count=1", "-vet=off", "-tags", "e2e", "-short", "-v", "-run", "^"+name+"$", "./cmd/e2e/"+suite)
 	out, err := cmd.Output()
 	// The exit status is also 0 if the test was skipped or does not exist.
 	if err == nil && strings.Contains(string(out), "--- PASS: "+name+" ") {

@@ -3,18 +3,18 @@ package cli
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/accesscmd"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/backupcmd"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/clustercmd"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/datacmd"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/devcmd"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/etcdflags"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/offlinecmd"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/recovercmd"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/serve"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/setupcmd"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/transfercmd"
+	"github.com/openvstorage/arakoon-go/cmd/internal/accesscmd"
+	"github.com/openvstorage/arakoon-go/cmd/internal/backupcmd"
+	"github.com/openvstorage/arakoon-go/cmd/internal/clustercmd"
+	"github.com/openvstorage/arakoon-go/cmd/internal/datacmd"
+	"github.com/openvstorage/arakoon-go/cmd/internal/devcmd"
+	"github.com/openvstorage/arakoon-go/cmd/internal/etcdflags"
+	"github.com/openvstorage/arakoon-go/cmd/internal/offlinecmd"
+	"github.com/openvstorage/arakoon-go/cmd/internal/recovercmd"
+	"github.com/openvstorage/arakoon-go/cmd/internal/serve"
+	"github.com/openvstorage/arakoon-go/cmd/internal/setupcmd"
+	"github.com/openvstorage/arakoon-go/cmd/internal/term"
+	"github.com/openvstorage/arakoon-go/cmd/internal/transfercmd"
 )
 
 // addCommands adds the top-level commands to root, in the groups and the order in which the help lists

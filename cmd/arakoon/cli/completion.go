@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/connect"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/load"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
+	"github.com/openvstorage/arakoon-go/cmd/internal/connect"
+	"github.com/openvstorage/arakoon-go/cmd/internal/load"
+	"github.com/openvstorage/arakoon-go/cmd/internal/term"
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"

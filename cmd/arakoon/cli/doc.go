@@ -23,7 +23,7 @@
 //
 // # Packages
 //
-// The commands are in cmd/arakoon/internal, with one package for each subject:
+// The commands are in cmd/internal, with one package for each subject:
 //
 //	serve        running a node
 //	devcmd       a local cluster for development

@@ -13,9 +13,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/datacmd"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/legacy"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
+	"github.com/openvstorage/arakoon-go/cmd/internal/datacmd"
+	"github.com/openvstorage/arakoon-go/cmd/internal/legacy"
+	"github.com/openvstorage/arakoon-go/cmd/internal/term"
 )
 
 // markdownPages returns the paths of all Markdown files below docs/.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
+	"github.com/openvstorage/arakoon-go/cmd/internal/term"
 )
 
 // withEtcdSnapshot returns machines on which m10 has empty directories and the file etcd.db. The

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
+	"github.com/openvstorage/arakoon-go/cmd/internal/term"
 )
 
 func TestInstall_SingleNodeGrowsToThreeAndUpgrades(t *testing.T) {

@@ -13,11 +13,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/bulk"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/connect"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/dump"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/transfercmd"
+	"github.com/openvstorage/arakoon-go/cmd/internal/bulk"
+	"github.com/openvstorage/arakoon-go/cmd/internal/connect"
+	"github.com/openvstorage/arakoon-go/cmd/internal/dump"
+	"github.com/openvstorage/arakoon-go/cmd/internal/term"
+	"github.com/openvstorage/arakoon-go/cmd/internal/transfercmd"
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"

@@ -10,9 +10,9 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/datafile"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/legacy"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
+	"github.com/openvstorage/arakoon-go/cmd/internal/datafile"
+	"github.com/openvstorage/arakoon-go/cmd/internal/legacy"
+	"github.com/openvstorage/arakoon-go/cmd/internal/term"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 

@@ -15,14 +15,14 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 	"github.com/stretchr/testify/require"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/connect"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/datacmd"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/devcmd"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/legacy"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/members"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/remote"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/serve"
+	"github.com/openvstorage/arakoon-go/cmd/internal/connect"
+	"github.com/openvstorage/arakoon-go/cmd/internal/datacmd"
+	"github.com/openvstorage/arakoon-go/cmd/internal/devcmd"
+	"github.com/openvstorage/arakoon-go/cmd/internal/legacy"
+	"github.com/openvstorage/arakoon-go/cmd/internal/localcluster"
+	"github.com/openvstorage/arakoon-go/cmd/internal/members"
+	"github.com/openvstorage/arakoon-go/cmd/internal/remote"
+	"github.com/openvstorage/arakoon-go/cmd/internal/serve"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 

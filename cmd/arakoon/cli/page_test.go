@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/require"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/legacy"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
+	"github.com/openvstorage/arakoon-go/cmd/internal/legacy"
+	"github.com/openvstorage/arakoon-go/cmd/internal/term"
 )
 
 // pageHead is the hand-written start of the page. To build the manual page, .ci/release drops

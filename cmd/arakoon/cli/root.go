@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
+	"github.com/openvstorage/arakoon-go/cmd/internal/term"
 )
 
 // helpTemplate is the cobra help template. Unlike the default, it shows the examples before the

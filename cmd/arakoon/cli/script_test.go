@@ -15,7 +15,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 	"github.com/stretchr/testify/require"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
+	"github.com/openvstorage/arakoon-go/cmd/internal/term"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
@@ -61,7 +61,7 @@ func TestScripts(t *testing.T) {
 
 // ocamlFiles is the directory with files of a node of the OCaml Arakoon.
 func ocamlFiles(t *testing.T) string {
-	dir, err := filepath.Abs("../internal/ocaml/testdata")
+	dir, err := filepath.Abs("../../internal/ocaml/testdata")
 	if err != nil {
 		t.Error(err)
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
+	"github.com/openvstorage/arakoon-go/cmd/internal/term"
 )
 
 // statusMachines returns a cluster whose master is arakoon_0, so that the rows have the guide's order.

@@ -1,4 +1,4 @@
-// Package mutant provides the run-time switches that cmd/internal/mutate inserts into instrumented
+// Package mutant provides the run-time switches that cmd/tools/mutate inserts into instrumented
 // copies of the sources. At most one mutation is enabled per process.
 package mutant
 

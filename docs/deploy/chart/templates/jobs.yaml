@@ -1,5 +1,5 @@
 {{- /*
-The jobs are implemented in cmd/arakoon/internal/clustercmd/chart_cmd.go. Only shrink and check-empty are hooks,
+The jobs are implemented in cmd/internal/clustercmd/chart_cmd.go. Only shrink and check-empty are hooks,
 because they must finish before pods stop. A hook after an installation or upgrade would deadlock with --wait, which
 first waits for pods that cannot become ready without the job.
 */}}

@@ -1,0 +1,36 @@
+// Package harness is the framework of the end-to-end tests. It builds the server, runs clusters
+// of real processes, and skips tests whose requirements the machine does not meet.
+//
+// Each suite is a directory below cmd/e2e that contains only test files with the build tag
+// e2e. A minimal suite looks like this:
+//
+//	func TestMain(m *testing.M) { harness.Main(m) }
+//
+//	func TestClusterStaysConsistentThroughCrashes(t *testing.T) {
+//		cluster, master := harness.StartCluster(t, localcluster.Options{})
+//		for range harness.Size(20, 2) {
+//			require.NoError(t, cluster.Kill(master))
+//			...
+//		}
+//	}
+//
+// An [Operator] adds commands, waits and reads of both key spaces to a cluster. [Conda], [Pip],
+// [Maven] and [Debian] install third-party programs, and [StartProcess] runs them.
+// [PauseWithClock] and [Partition] inject faults into nodes that run [MachineBinary], so that the
+// arakoon command itself needs no hooks for them.
+//
+// All suites have the same two flags, -seed and -duration (see [Seed] and [Duration]). Other
+// parameters are constants or subtests, except for -lease-period in the security suite and the sizes
+// of the largest stores (see [Gigabytes]). The standard flag -short selects the shortest form of a
+// test that can still detect the failure that the test is about.
+//
+// A negative control runs a test's scenario against a server with an injected bug (see [Mutant])
+// or without a defence, and passes only if the scenario's check detects that. Its name begins with
+// TestControl.
+//
+// A test asserts correctness, but only logs whether it meets a performance target (see [LogAtMost]),
+// because speed depends on the machine.
+//
+// Package cmd/internal/load generates load, and cmd/internal/localcluster manages
+// the processes. Package kubeload, beside this one, generates a load like that of Kubernetes.
+package harness

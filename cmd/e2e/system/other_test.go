@@ -1,0 +1,13 @@
+//go:build e2e && !linux
+
+package system
+
+import (
+	"testing"
+
+	"github.com/openvstorage/arakoon-go/cmd/e2e/internal/harness"
+)
+
+func TestSuiteNeedsLinux(t *testing.T) {
+	harness.Skip(t, "this suite needs Linux for mount and network namespaces")
+}

@@ -1,0 +1,227 @@
+package connect
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/openvstorage/arakoon-go/cmd/internal/configfile"
+	"github.com/openvstorage/arakoon-go/cmd/internal/term"
+	"github.com/openvstorage/arakoon-go/realnet/address"
+	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/config"
+)
+
+// ConfigPath returns the value of --config, or else the file with the options of the nodes in the
+// default locations. It returns "" if there is none.
+func ConfigPath(a *term.App) string { return cmp.Or(a.Flags.Config, configfile.ForServer()) }
+
+// ClientConfigPath is like configPath for a command that connects to the cluster, and prefers the user's
+// own file. It returns an error if that file and the machine's belong to different clusters, because
+// the command might change the wrong one.
+func ClientConfigPath(a *term.App) (string, error) {
+	if a.Flags.Config != "" {
+		return a.Flags.Config, nil
+	}
+	path := configfile.ForClient()
+	other := configfile.ForMachine()
+	if other == "" || other == path {
+		return path, nil
+	}
+	own, _, ownErr := config.LoadClient(path)
+	machine, _, machineErr := config.LoadClient(other)
+	if ownErr != nil || machineErr != nil || configfile.SameCluster(own, machine) ||
+		a.Flags.Cluster == own.ClusterID && a.Flags.Cluster != machine.ClusterID {
+		return path, nil
+	}
+	return "", term.UsageErrorf(
+		"%s (cluster %s) and %s (cluster %s) belong to different clusters: choose one with --config FILE or %s",
+		path, own.ClusterID, other, machine.ClusterID, term.EnvConfig)
+}
+
+// AdminConfigPath returns the file from which to create bundles and certificates, or "" if there is none.
+func AdminConfigPath(a *term.App) (string, error) {
+	path, err := ClientConfigPath(a)
+	if err != nil || configfile.DescribesServers(path) {
+		return path, err
+	}
+	return ConfigPath(a), nil
+}
+
+// ClientConfig returns the configuration for connecting to the cluster, with the credentials applied.
+// If --endpoints lacks the cluster ID or the node names, it requests them from the cluster.
+func ClientConfig(a *term.App) (*config.Config, error) {
+	cfg, err := givenConfig(a)
+	if err != nil || cfg.ClusterID != "" && len(cfg.Endpoints) == 0 {
+		return cfg, err
+	}
+	return cfg, WithClientFor(a, cfg, func(c *client.Client, cfg *config.Config) error { return discover(a, c, cfg) })
+}
+
+// discoverTimeout limits the wait for an endpoint in commands that report unreachable nodes instead
+// of waiting for them. It exceeds the time after which the client returns client.ErrNoClusterID.
+const discoverTimeout = 2 * client.DefaultStallTimeout
+
+// discover replaces the endpoints in cfg with the cluster ID and the nodes that c finds.
+func discover(a *term.App, c *client.Client, cfg *config.Config) error {
+	ctx, cancel := context.WithTimeout(cmp.Or(a.Ctx, context.Background()), min(a.Flags.Timeout, discoverTimeout))
+	defer cancel()
+	id, nodes, err := c.Admin().Discover(ctx)
+	if call, ok := errors.AsType[*client.Error](err); ok && call.Cause == context.DeadlineExceeded {
+		call.Cause = nil // a longer --timeout would not help
+	}
+	if err != nil {
+		return err
+	}
+	cfg.ClusterID = id
+	cfg.Endpoints = nil
+	cfg.Nodes = nil
+	slices.SortFunc(nodes, func(a, b client.Node) int { return strings.Compare(a.Name, b.Name) })
+	for _, n := range nodes {
+		if host, port, ok := splitEndpoint(n.Addresses[0]); ok {
+			cfg.Nodes = append(cfg.Nodes, config.Node{Name: n.Name, IPs: []string{host}, ClientPort: port})
+		}
+	}
+	return nil
+}
+
+// givenConfig is like ClientConfig, but does not contact the cluster. The result may therefore have
+// Endpoints, and lack ClusterID and Nodes.
+func givenConfig(a *term.App) (*config.Config, error) {
+	cfg, err := FindCluster(a)
+	if err != nil {
+		return nil, err
+	}
+	return cfg, applyCredentials(a, cfg)
+}
+
+// FindCluster returns the configuration of the cluster to connect to. Flags take precedence over
+// environment variables, and both take precedence over files in the default locations.
+func FindCluster(a *term.App) (*config.Config, error) {
+	endpoints := a.Flags.Endpoints
+	if e := os.Getenv(term.EnvEndpoints); len(endpoints) == 0 && a.Flags.Config == "" && e != "" {
+		endpoints = strings.Split(e, ",")
+	}
+	if len(endpoints) > 0 {
+		return FromEndpoints(a.Flags.Cluster, endpoints)
+	}
+	path, err := ClientConfigPath(a)
+	if err != nil {
+		return nil, err
+	}
+	if path == "" {
+		return nil, term.UsageErrorf("no cluster specified: pass --config FILE or set ARAKOON_CONFIG, " +
+			"or pass --endpoints HOST:PORT (if you have no cluster yet, run arakoon dev)")
+	}
+	cfg, warnings, err := config.LoadClient(path)
+	a.PrintConfigWarnings(warnings)
+	if id := a.Flags.Cluster; err == nil && id != "" && a.Flags.ClusterGiven && id != cfg.ClusterID {
+		return nil, term.UsageErrorf("--cluster %s: %s configures cluster %s; pass the --endpoints or --config of %[1]s",
+			id, path, cfg.ClusterID)
+	}
+	return cfg, err
+}
+
+// FromEndpoints builds a client configuration from endpoints of the form [NODE=]HOST:PORT and a
+// cluster ID, which may be empty. As in etcdctl, an endpoint may be a URL.
+func FromEndpoints(cluster string, endpoints []string) (*config.Config, error) {
+	cfg := &config.Config{ClusterID: cluster}
+	for _, e := range endpoints {
+		e = strings.TrimSpace(e)
+		name, address, named := strings.Cut(e, "=")
+		if !named {
+			address = e
+		}
+		address, encrypted := strings.CutPrefix(strings.TrimPrefix(address, "http://"), "https://")
+		host, port, ok := splitEndpoint(address)
+		if encrypted {
+			cfg.TLS.Hosts = append(cfg.TLS.Hosts, host)
+		}
+		switch {
+		case !ok || name == "":
+			return nil, term.UsageErrorf("--endpoints %q: expected HOST:PORT or NODE=HOST:PORT, "+
+				"where PORT is the node's client_port (%d by default)", e, configfile.DefaultPort)
+		case named:
+			cfg.Nodes = append(cfg.Nodes, config.Node{Name: name, IPs: []string{host}, ClientPort: port})
+		default:
+			cfg.Endpoints = append(cfg.Endpoints, address)
+		}
+	}
+	return cfg, nil
+}
+
+func splitEndpoint(address string) (host string, port int, ok bool) {
+	host, text, err := net.SplitHostPort(address)
+	number, parseErr := strconv.ParseUint(text, 10, 16)
+	return host, int(number), err == nil && parseErr == nil
+}
+
+// NewClient returns a client for the cluster described by cfg.
+func NewClient(a *term.App, cfg *config.Config) (*client.Client, error) {
+	d, err := cfg.ClientDialer()
+	if err != nil {
+		return nil, err
+	}
+	c := client.Config{Endpoints: cfg.Endpoints, Cluster: cfg.ClusterID, TLS: d.TLS, TLSOptional: d.Optional,
+		Token: cfg.Token, PageTimeout: a.Flags.Timeout}
+	for _, n := range cfg.Nodes {
+		c.Nodes = append(c.Nodes, client.Node{Name: n.Name, Addresses: address.Join(n.IPs, n.ClientPort)})
+	}
+	return client.New(c)
+}
+
+// WithClient calls f with a client for the cluster and a context that expires after --timeout.
+func WithClient(
+	ctx context.Context, a *term.App, f func(ctx context.Context, c *client.Client, cfg *config.Config) error,
+) error {
+	return WithConnection(a, func(c *client.Client, cfg *config.Config) error {
+		ctx, cancel := context.WithTimeout(ctx, a.Flags.Timeout)
+		defer cancel()
+		return f(ctx, c, cfg)
+	})
+}
+
+// WithConnection calls f with a client for the cluster. Unlike WithClient, it leaves applying
+// --timeout to f. Both pass the result of givenConfig, so that the client waits for its endpoints as
+// it waits for a master.
+func WithConnection(a *term.App, f func(c *client.Client, cfg *config.Config) error) error {
+	cfg, err := givenConfig(a)
+	if err != nil {
+		return err
+	}
+	return WithClientFor(a, cfg, f)
+}
+
+// WithKnownCluster is like WithConnection, but the configuration always has the cluster ID.
+func WithKnownCluster(a *term.App, f func(c *client.Client, cfg *config.Config) error) error {
+	cfg, err := ClientConfig(a)
+	if err != nil {
+		return err
+	}
+	return WithClientFor(a, cfg, f)
+}
+
+// WithClientFor calls f with a client for the cluster that cfg describes, and then closes the client.
+func WithClientFor(a *term.App, cfg *config.Config, f func(c *client.Client, cfg *config.Config) error) error {
+	c, err := NewClient(a, cfg)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = c.Close() }() // a close error does not affect the result
+	err = f(c, cfg)
+	if errors.Is(err, client.ErrDenied) && usesNodeCertificate(cfg) {
+		a.PrintWarnings([]string{"this machine has only the certificate of its node, which has no role. " +
+			"Run the command on the administrator's machine, or install the bundle of a user here"})
+	}
+	return err
+}
+
+// usesNodeCertificate reports whether a client of cfg identifies itself as a node.
+func usesNodeCertificate(cfg *config.Config) bool {
+	return cfg.TLS.Cert != "" && slices.ContainsFunc(cfg.Nodes, func(n config.Node) bool { return n.TLSCert == cfg.TLS.Cert })
+}

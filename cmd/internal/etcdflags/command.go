@@ -1,0 +1,79 @@
+package etcdflags
+
+import (
+	"cmp"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"runtime"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/openvstorage/arakoon-go/cmd/internal/offline"
+	"github.com/openvstorage/arakoon-go/cmd/internal/serve"
+	"github.com/openvstorage/arakoon-go/cmd/internal/term"
+	"github.com/openvstorage/arakoon-go/core/tlog"
+	"github.com/openvstorage/arakoon-go/docs"
+	"github.com/openvstorage/arakoon-go/realnet"
+	"github.com/openvstorage/arakoon-go/realnet/config"
+	"github.com/openvstorage/arakoon-go/realnet/safepath"
+)
+
+// Command returns the command "arakoon etcd".
+func Command(a *term.App) *cobra.Command {
+	return &cobra.Command{
+		Use:   "etcd",
+		Short: "Run a node with the flags of etcd",
+		Long: `Run a node with the flags and ETCD_* variables of etcd 3.5 to 3.7. The binary does
+the same when it is named etcd. docs/reference/etcd-flags.md lists which flags are
+mapped, ignored or refused. The global flags of arakoon do not apply.`,
+		Example: `  arakoon etcd --data-dir data --listen-client-urls http://127.0.0.1:2379
+  arakoon status --endpoints http://127.0.0.1:2379`,
+		DisableFlagParsing: true, // etcd also accepts long flags with one dash
+		RunE: func(c *cobra.Command, args []string) error {
+			s, err := parse(args, os.Environ())
+			switch {
+			case errors.Is(err, flag.ErrHelp):
+				return c.Help()
+			case err != nil:
+				return term.UsageErrorf("%v: see docs/reference/etcd-flags.md", err)
+			case s.changed("version"):
+				_, err = fmt.Fprintf(a.Stdout, "etcd Version: %s\nGit SHA: arakoon-%s\nGo Version: %s\nGo OS/Arch: %s/%s\n",
+					serve.EtcdVersion, docs.Version(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
+				return err
+			}
+			cfg, err := prepare(s)
+			if err != nil {
+				return term.WithExitCode(term.ExitConfig, term.WithFileAdvice(err))
+			}
+			without := s.list("bootstrap-without")
+			return serve.RunNode(a, &serve.NodeOptions{Name: s.get("name"), Without: without, Etcd: &serve.EtcdOptions{
+				Config: cfg, Warnings: s.warnings, Container: inContainer(),
+				LogToStdout: slices.Contains(s.list("log-outputs"), "stdout"),
+			}})
+		},
+	}
+}
+
+// prepare returns the configuration of the node, and creates its directories once all checks have passed.
+func prepare(s *settings) (*config.Config, error) {
+	var m machine
+	m.hostname, _ = os.Hostname() // cannot fail on Linux and macOS
+	if d, err := offline.Open(s.tlogDir(), ""); err == nil {
+		m.clusterID = tlog.ClusterID(d, ".")
+	}
+	cfg, err := s.translate(m)
+	if err = cmp.Or(realnet.RefuseEtcdDir(s.dataDir()), err); err != nil {
+		return nil, err
+	}
+	peerTLS, err := checkPeerCertificate(cfg)
+	if err == nil && m.clusterID == "" {
+		err = refuseEtcdPeers(cfg.Nodes[1:], peerTLS)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return cfg, cmp.Or(safepath.MkdirAll(s.dataDir(), 0o700), safepath.MkdirAll(s.tlogDir(), 0o700))
+}
