@@ -18,7 +18,7 @@
 // the node's own invariants, which are checked at the end of every Step, causes a panic.
 //
 // The program that drives a Node is called its host. Package core/replica executes the Effects,
-// using the same code for both hosts: the simulator and the production server (package realnet).
+// using the same code for both hosts: the simulator and the production server (package realnet/server).
 // Package sim/simtest runs the production server itself on simulated machines.
 //
 // # Terminology
@@ -101,7 +101,7 @@
 //	explorer, mutants               test support: state encoding, builds with injected bugs
 //
 // A write passes through onPropose, a follower's onAccept, onAccepted and advanceCommit. The
-// master's own vote is counted in onDurable. realnet/doc.go describes the full path from socket to
+// master's own vote is counted in onDurable. realnet/server/doc.go describes the full path from socket to
 // socket.
 //
 // When the master fails, onHeartbeat no longer resets the election timeout, which expires shortly

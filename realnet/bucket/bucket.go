@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/kvstore/archive"
-	"github.com/openvstorage/arakoon-go/realnet/bucket/destination"
+	"github.com/openvstorage/arakoon-go/realnet/internal/destination"
 )
 
 // Bucket is an archive.Bucket on real storage. Its methods are safe for concurrent use, but those

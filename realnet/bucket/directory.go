@@ -17,7 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/openvstorage/arakoon-go/kvstore/archive"
-	"github.com/openvstorage/arakoon-go/realnet/bucket/destination"
+	"github.com/openvstorage/arakoon-go/realnet/internal/destination"
 	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 )
 

@@ -19,7 +19,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/kvstore/archive"
 	"github.com/openvstorage/arakoon-go/realnet/bucket/buckettest"
-	"github.com/openvstorage/arakoon-go/realnet/bucket/destination"
+	"github.com/openvstorage/arakoon-go/realnet/internal/destination"
 )
 
 // These tests cover faulty servers. The end-to-end suite "backup" uses a real one.

@@ -9,12 +9,12 @@ import (
 	"os"
 	"sync/atomic"
 
-	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/servertest"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
+	"github.com/openvstorage/arakoon-go/realnet/server"
 )
 
 // startNode starts an empty single-node cluster in this process. The cluster is named "ricky" and
@@ -25,7 +25,7 @@ func startNode() (address string, stop func()) {
 	if err != nil {
 		log.Fatal(err)
 	}
-	server, err := servertest.Start(realnet.Config{
+	srv, err := servertest.Start(server.Config{
 		ClusterID:  "ricky",
 		Name:       "arakoon_0",
 		Nodes:      peer.Nodes{{Name: "arakoon_0", IPs: []string{"127.0.0.1"}}},
@@ -36,8 +36,8 @@ func startNode() (address string, stop func()) {
 	if err != nil {
 		log.Fatal(err)
 	}
-	return server.ClientAddrs()[0].String(), func() {
-		if err := server.Close(); err != nil {
+	return srv.ClientAddrs()[0].String(), func() {
+		if err := srv.Close(); err != nil {
 			log.Fatal(err)
 		}
 		if err := os.RemoveAll(home); err != nil {

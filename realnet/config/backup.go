@@ -4,7 +4,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/openvstorage/arakoon-go/realnet/bucket/destination"
+	"github.com/openvstorage/arakoon-go/realnet/internal/destination"
 )
 
 // Defaults of the options backup_interval and backup_retention.

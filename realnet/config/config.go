@@ -104,7 +104,7 @@ type Node struct {
 	CrashLogs       []string              // crash log paths without the .debug.TIME suffix, at least one
 	Reporting       time.Duration         // interval at which statistics are logged
 	TLSCert, TLSKey string                // empty if the node does not use TLS
-	ServiceTLS      certs.Paths           // see realnet.TLS.ServicePaths; set only by etcd's flags
+	ServiceTLS      certs.Paths           // see server.TLS.ServicePaths; set only by etcd's flags
 	Learner         bool
 	Witness         bool
 	Datacentre      string

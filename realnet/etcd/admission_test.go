@@ -25,12 +25,12 @@ import (
 	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
-	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/transport"
 	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/transport/transporttest"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
+	"github.com/openvstorage/arakoon-go/realnet/server"
 )
 
 // minMemory gives a node 4 MiB for medium requests, 6 MiB for medium responses and 40 MiB for large
@@ -233,7 +233,7 @@ func (c *cluster) openKeepAlive(conn *grpc.ClientConn) error {
 func TestStreams_WatchesLeaveCapacityForKeepAlivesAndShortCalls(t *testing.T) {
 	t.Parallel()
 	var log nettest.LogBuffer
-	c := newCluster(t, 1, guard.Limits{Streams: 160}, func(cfg *realnet.Config) {
+	c := newCluster(t, 1, guard.Limits{Streams: 160}, func(cfg *server.Config) {
 		cfg.Log = slog.New(slog.NewTextHandler(&log, nil))
 	})
 	first := c.dial(0, "root")

@@ -8,11 +8,11 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/openvstorage/arakoon-go/core/disk"
-	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 	"github.com/openvstorage/arakoon-go/realnet/osdisk"
+	"github.com/openvstorage/arakoon-go/realnet/server"
 )
 
 // fillingDisk reports almost no free space once full is set.
@@ -31,7 +31,7 @@ func (d fillingDisk) Free() (uint64, error) {
 func TestAlarm_EveryNodeListsTheAlarmsOfAllMembers(t *testing.T) {
 	var full [3]atomic.Bool
 	started := 0
-	c := newCluster(t, 3, guard.Limits{}, func(cfg *realnet.Config) {
+	c := newCluster(t, 3, guard.Limits{}, func(cfg *server.Config) {
 		d, err := osdisk.New(cfg.Home)
 		require.NoError(t, err)
 		cfg.Disk = fillingDisk{d, &full[started]}

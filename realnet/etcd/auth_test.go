@@ -21,9 +21,9 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
-	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
+	"github.com/openvstorage/arakoon-go/realnet/server"
 )
 
 // dialWithoutCertificate connects like a client that has only the CA certificate.
@@ -314,7 +314,7 @@ func TestWatch_OnlyAChangeOfItsUsersRolesSchedulesAllWatchers(t *testing.T) {
 func TestRequiredIdentity_AClientWithoutACertificateMustLogIn(t *testing.T) {
 	t.Parallel()
 	const slots = 16
-	c := newCluster(t, 1, guard.Limits{Connections: slots}, func(cfg *realnet.Config) { cfg.TLS.ValidateService = true })
+	c := newCluster(t, 1, guard.Limits{Connections: slots}, func(cfg *server.Config) { cfg.TLS.ValidateService = true })
 	conn := c.dialWithoutCertificate(0)
 	getsOnlyHealthChecks := func() {
 		require.ErrorIs(t, putAs(c.ctx, conn, "k"), rpctypes.ErrGRPCUserEmpty)

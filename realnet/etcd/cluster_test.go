@@ -18,7 +18,6 @@ import (
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/credentials"
 
-	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/certs/authority"
 	"github.com/openvstorage/arakoon-go/realnet/client"
@@ -27,6 +26,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/internal/testclock"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
+	"github.com/openvstorage/arakoon-go/realnet/server"
 )
 
 func TestMain(m *testing.M) {
@@ -40,14 +40,14 @@ type cluster struct {
 	ctx     context.Context
 	ca      *authority.Authority
 	nodes   []peer.Node
-	servers []*realnet.Server
+	servers []*server.Server
 	ports   []*Server
 	root    *client.Client // of Arakoon's protocol
 	clock   *testclock.Clock
 }
 
 // newCluster starts n nodes, and returns when each of them serves every kind of request.
-func newCluster(t *testing.T, n int, limits guard.Limits, adjust ...func(*realnet.Config)) *cluster {
+func newCluster(t *testing.T, n int, limits guard.Limits, adjust ...func(*server.Config)) *cluster {
 	ca, err := authority.Create(t.TempDir(), time.Now().Add(time.Hour))
 	require.NoError(t, err)
 	ctx, cancel := context.WithTimeout(context.Background(), 6*nettest.Timeout)
@@ -57,16 +57,16 @@ func newCluster(t *testing.T, n int, limits guard.Limits, adjust ...func(*realne
 		AnswerTimeout: nettest.Timeout}
 	limits.HandshakeMS = int(nettest.Timeout.Milliseconds())
 	limits.ClientStallMS = int(nettest.Timeout.Milliseconds())
-	var configs []realnet.Config
+	var configs []server.Config
 	for i := range n {
 		name := fmt.Sprint("n", i)
 		require.NoError(t, ca.Issue(authority.Subject{Name: name, Node: true}))
-		cfg := realnet.Config{ClusterID: "ricky", Name: name, Home: t.TempDir(), StoreCache: 8 << 20, Limits: limits,
-			LeasePeriod: nettest.LeasePeriod, Environment: realnet.Environment{Clock: c.clock.Now},
+		cfg := server.Config{ClusterID: "ricky", Name: name, Home: t.TempDir(), StoreCache: 8 << 20, Limits: limits,
+			LeasePeriod: nettest.LeasePeriod, Environment: server.Environment{Clock: c.clock.Now},
 			TLogMaxSize: 1 << 20, NoCompression: true, // small segments need less preallocated and reserved space
 			PeerListener: nettest.Listen(t, "127.0.0.1:0"), ClientListener: nettest.Listen(t, "127.0.0.1:0"), EtcdListener: nettest.Listen(t, "127.0.0.1:0"),
 			AdminListener: nettest.Listen(t, "127.0.0.1:0"),
-			TLS:           realnet.TLS{Paths: certs.Paths{CA: ca.CAPath(), Cert: ca.CertPath(name), Key: ca.KeyPath(name)}, Service: true},
+			TLS:           server.TLS{Paths: certs.Paths{CA: ca.CAPath(), Cert: ca.CertPath(name), Key: ca.KeyPath(name)}, Service: true},
 			Etcd:          c.startPort, EtcdProgressPeriod: 100 * time.Millisecond, EnableEtcd: true}
 		node := peer.Node{Name: name, IPs: []string{"127.0.0.1"}, MessagingPort: nettest.PortOf(cfg.PeerListener),
 			ClientPort: nettest.PortOf(cfg.ClientListener), EtcdPort: nettest.PortOf(cfg.EtcdListener)}
@@ -78,7 +78,7 @@ func newCluster(t *testing.T, n int, limits guard.Limits, adjust ...func(*realne
 		for _, f := range adjust {
 			f(&cfg)
 		}
-		s, err := realnet.Start(cfg)
+		s, err := server.Start(cfg)
 		require.NoError(t, err)
 		t.Cleanup(func() { require.NoError(t, s.Close()) })
 		c.servers = append(c.servers, s)
@@ -104,7 +104,7 @@ func newCluster(t *testing.T, n int, limits guard.Limits, adjust ...func(*realne
 // awaitPolicy waits until a node serves watches and serializable reads. A successful linearizable
 // read does not prove that, because PolicyPending changes only when the node publishes its status.
 // PolicyPending is also false before the node first learns of a master, so that is checked first.
-func (c *cluster) awaitPolicy(s *realnet.Server) {
+func (c *cluster) awaitPolicy(s *server.Server) {
 	c.await("the node has caught up after its start", func() bool {
 		return s.Status().Master != "" && !s.PolicyPending()
 	})
@@ -147,7 +147,7 @@ func (c *cluster) dial(node int, user string) *grpc.ClientConn {
 // roles returns the master and one follower.
 func (c *cluster) roles() (master, follower int) {
 	nettest.Eventually(c.t, "a master", func() bool {
-		master = slices.IndexFunc(c.servers, (*realnet.Server).Leased)
+		master = slices.IndexFunc(c.servers, (*server.Server).Leased)
 		return master >= 0
 	})
 	return master, (master + 1) % len(c.servers)

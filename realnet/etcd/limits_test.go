@@ -12,10 +12,10 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
-	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/transport"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/etcdlimits"
+	"github.com/openvstorage/arakoon-go/realnet/server"
 )
 
 func manyPuts(n, valueBytes int) *pb.TxnRequest {
@@ -32,7 +32,7 @@ func TestLimits_OnlyTheReceivingPortChecksItsOptions(t *testing.T) {
 	t.Parallel()
 	const operations, bytes = mvcc.MaxOperations, 3 << 20
 	const standard, raised = 0, 1
-	c := newCluster(t, 2, guard.Limits{ClientMemory: 1 << 30}, func(cfg *realnet.Config) {
+	c := newCluster(t, 2, guard.Limits{ClientMemory: 1 << 30}, func(cfg *server.Config) {
 		if cfg.Name == "n1" {
 			cfg.EtcdLimits = etcdlimits.Options{MaxTxnOps: operations, MaxRequestBytes: bytes}
 		}

@@ -14,16 +14,16 @@ import (
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
+	"github.com/openvstorage/arakoon-go/realnet/server"
 )
 
 func TestSharedPort_ServesTheNativeProtocolAsStrictlyAsTheClientPort(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1, guard.Limits{Connections: 8}, func(cfg *realnet.Config) {
+	c := newCluster(t, 1, guard.Limits{Connections: 8}, func(cfg *server.Config) {
 		cfg.Nodes[0].ClientPort = cfg.Nodes[0].EtcdPort
 		cfg.TLS.ValidateService = true
 	})

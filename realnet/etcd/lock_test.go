@@ -18,10 +18,10 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
-	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
+	"github.com/openvstorage/arakoon-go/realnet/server"
 )
 
 // lockClient is a connection to the Lock and Election services.
@@ -97,7 +97,7 @@ func requireUnknown(t *testing.T, err error, message string) {
 func TestLock(t *testing.T) {
 	t.Parallel()
 	// The shortest TTL is two lease periods, and must be below the default TTL of a lock.
-	c := newCluster(t, 1, guard.Limits{}, func(cfg *realnet.Config) { cfg.LeasePeriod = 29 * time.Second })
+	c := newCluster(t, 1, guard.Limits{}, func(cfg *server.Config) { cfg.LeasePeriod = 29 * time.Second })
 	l := lockClient{c, c.dial(0, "root")}
 	l.responsesMatchEtcd()
 	l.waitersWinInOrderOrLeave()
@@ -281,7 +281,7 @@ func TestLock_StoppingNodeWithdrawsItsWaiters(t *testing.T) {
 		require.True(t, port.waiters.active.Load() == 0 || took >= drainTime, "Drain must wait for the withdrawals")
 		<-ended.done
 	}
-	c := newCluster(t, 3, guard.Limits{}, func(cfg *realnet.Config) {
+	c := newCluster(t, 3, guard.Limits{}, func(cfg *server.Config) {
 		start := cfg.Etcd
 		cfg.Etcd = func(cfg backend.Config, node backend.Node, listeners []net.Listener) backend.Port {
 			return drainObserver{start(cfg, node, listeners).(*Server), drained}

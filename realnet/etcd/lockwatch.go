@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
-	"github.com/openvstorage/arakoon-go/realnet/watchers"
+	"github.com/openvstorage/arakoon-go/realnet/internal/watchers"
 )
 
 var errTooManyWaiters = status.Error(codes.ResourceExhausted, reasonTooMany)

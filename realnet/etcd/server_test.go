@@ -17,9 +17,9 @@ import (
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
-	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
+	"github.com/openvstorage/arakoon-go/realnet/server"
 )
 
 // "make e2e SUITE=etcd" checks the response to each call. These tests cover the interaction between nodes.
@@ -186,7 +186,7 @@ func (c *cluster) errorsDistinguishProposedFromUnsentUpdates(conns []*grpc.Clien
 func TestWatch_AnIdleStreamThatRequiresAMasterEndsWithoutOne(t *testing.T) {
 	t.Parallel()
 	// The node checks idle streams once per lease period, in real time.
-	c := newCluster(t, 3, guard.Limits{}, func(cfg *realnet.Config) { cfg.LeasePeriod = time.Second })
+	c := newCluster(t, 3, guard.Limits{}, func(cfg *server.Config) { cfg.LeasePeriod = time.Second })
 	master, follower := c.roles()
 	requiring := metadata.AppendToOutgoingContext(c.ctx, rpctypes.MetadataRequireLeaderKey, rpctypes.MetadataHasLeader)
 	stream, err := pb.NewWatchClient(c.dial(master, "root")).Watch(requiring)

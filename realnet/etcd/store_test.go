@@ -14,10 +14,10 @@ import (
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
-	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
+	"github.com/openvstorage/arakoon-go/realnet/server"
 )
 
 // observedNode records the requests of an etcd port, and can report an older protocol version to it.
@@ -28,7 +28,7 @@ type observedNode struct {
 	needsVersion atomic.Uint32 // of the latest update
 }
 
-func observeNodes(cfg *realnet.Config) {
+func observeNodes(cfg *server.Config) {
 	start := cfg.Etcd
 	cfg.Etcd = func(cfg backend.Config, node backend.Node, listeners []net.Listener) backend.Port {
 		return start(cfg, &observedNode{Node: node}, listeners)

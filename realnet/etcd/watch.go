@@ -11,7 +11,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
-	"github.com/openvstorage/arakoon-go/realnet/watchers"
+	"github.com/openvstorage/arakoon-go/realnet/internal/watchers"
 )
 
 // noWatcher is the watch ID used in responses that apply to the whole stream, and in responses that

@@ -14,7 +14,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
-	"github.com/openvstorage/arakoon-go/realnet/watchers"
+	"github.com/openvstorage/arakoon-go/realnet/internal/watchers"
 )
 
 const defaultProgressPeriod = 5 * time.Second

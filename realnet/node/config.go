@@ -15,11 +15,11 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
-	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 	"github.com/openvstorage/arakoon-go/realnet/internal/sys"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
+	"github.com/openvstorage/arakoon-go/realnet/server"
 )
 
 // Config holds the settings of a node. Either Dir or File must be set. A Config with only Dir describes
@@ -88,39 +88,39 @@ const (
 
 // serverConfig converts c. It appends the functions that release the chosen ports to releases, even if
 // it fails.
-func (c *Config) serverConfig(releases *[]func()) (realnet.Config, error) {
+func (c *Config) serverConfig(releases *[]func()) (server.Config, error) {
 	switch {
 	case c.File == "" && c.Dir == "":
-		return realnet.Config{}, errors.New("node: set Config.Dir or Config.File")
+		return server.Config{}, errors.New("node: set Config.Dir or Config.File")
 	case c.CacheBytes < 0:
-		return realnet.Config{}, fmt.Errorf("node: Config.CacheBytes is %d, but must not be negative", c.CacheBytes)
+		return server.Config{}, fmt.Errorf("node: Config.CacheBytes is %d, but must not be negative", c.CacheBytes)
 	case c.File == "":
 		return c.fromFields(releases)
 	case c.Dir != "" || c.Cluster != "" || c.Members != nil || c.LeasePeriod != 0 || c.CacheBytes != 0:
-		return realnet.Config{}, errors.New("node: Config.File replaces Dir, Cluster, Members, LeasePeriod and " +
+		return server.Config{}, errors.New("node: Config.File replaces Dir, Cluster, Members, LeasePeriod and " +
 			"CacheBytes, so these must not be set")
 	default:
 		return c.fromFile()
 	}
 }
 
-func (c *Config) fromFile() (realnet.Config, error) {
+func (c *Config) fromFile() (server.Config, error) {
 	file, warnings, err := config.Load(c.File)
 	if err != nil {
-		return realnet.Config{}, err
+		return server.Config{}, err
 	}
 	for _, w := range warnings {
 		c.Log.Warn(w.Text, "file", w.File, "line", w.Line)
 	}
-	self, err := c.selectSelf(realnet.NodesOf(file))
+	self, err := c.selectSelf(server.NodesOf(file))
 	if err != nil {
-		return realnet.Config{}, err
+		return server.Config{}, err
 	}
-	return realnet.ConfigOf(file, file.Node(self.Name))
+	return server.ConfigOf(file, file.Node(self.Name))
 }
 
-func (c *Config) fromFields(releases *[]func()) (realnet.Config, error) {
-	rc := realnet.Config{
+func (c *Config) fromFields(releases *[]func()) (server.Config, error) {
+	rc := server.Config{
 		ClusterID: cmp.Or(c.Cluster, "arakoon"), Home: c.Dir, EnableEtcd: c.Etcd != nil,
 		LeasePeriod: cmp.Or(c.LeasePeriod, core.FastLease), StoreCache: cmp.Or(c.CacheBytes, defaultCacheBytes),
 		TLogMaxSize: segmentBytes, RetentionBytes: -1, // a negative retention selects the default

@@ -12,18 +12,18 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/docs"
-	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/internal/sys"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
+	"github.com/openvstorage/arakoon-go/realnet/server"
 )
 
 // Node is a running Arakoon node. Its methods are safe for concurrent use.
 type Node struct {
 	self     peer.Node
 	client   *client.Client
-	onServer func(*realnet.Server)
-	server   atomic.Pointer[realnet.Server] // nil while the node reopens its files
+	onServer func(*server.Server)
+	server   atomic.Pointer[server.Server] // nil while the node reopens its files
 
 	stop        chan context.Context // holds the argument of the first call to Stop
 	abortRejoin context.CancelFunc
@@ -63,7 +63,7 @@ func Open(ctx context.Context, cfg Config) (_ *Node, err error) {
 	rc.Etcd = cfg.Etcd
 	rc.Log = cfg.Log
 	if cfg.FitProcess {
-		if err := realnet.FitProcess(&rc); err != nil {
+		if err := server.FitProcess(&rc); err != nil {
 			return nil, err
 		}
 	}
@@ -72,7 +72,7 @@ func Open(ctx context.Context, cfg Config) (_ *Node, err error) {
 	}
 	var voters []core.Member
 	var first sync.Once
-	noteVoters := func(s *realnet.Server) { first.Do(func() { voters = s.Status().Members.Voters }) }
+	noteVoters := func(s *server.Server) { first.Do(func() { voters = s.Status().Members.Voters }) }
 	n, err := start(ctx, rc, noteVoters, release)
 	if err != nil || cfg.File != "" {
 		return n, err
@@ -88,12 +88,12 @@ func Open(ctx context.Context, cfg Config) (_ *Node, err error) {
 //
 // Start calls onServer with each Server that the node starts, and with nil when that Server has stopped
 // in order to be reopened. The calls are not concurrent, and the first precedes the return of Start.
-func Start(ctx context.Context, cfg realnet.Config, onServer func(*realnet.Server)) (*Node, error) {
+func Start(ctx context.Context, cfg server.Config, onServer func(*server.Server)) (*Node, error) {
 	return start(ctx, cfg, onServer, func() {})
 }
 
 // start implements Open and Start. It calls release after the node has stopped, unless it fails.
-func start(ctx context.Context, cfg realnet.Config, onServer func(*realnet.Server), release func()) (*Node, error) {
+func start(ctx context.Context, cfg server.Config, onServer func(*server.Server), release func()) (*Node, error) {
 	clientConfig, err := cfg.ClientConfig()
 	if err != nil {
 		return nil, err
@@ -117,38 +117,38 @@ func start(ctx context.Context, cfg realnet.Config, onServer func(*realnet.Serve
 }
 
 // startServer starts a Server. If its files are unreadable, it tries to rejoin the cluster without them.
-func (n *Node) startServer(ctx context.Context, cfg realnet.Config) error {
-	server, err := realnet.Start(cfg)
+func (n *Node) startServer(ctx context.Context, cfg server.Config) error {
+	srv, err := server.Start(cfg)
 	if isUnreadable(err) {
 		if reason := prepareRejoin(ctx, cfg, err); reason != nil {
 			return &UnreadableError{Damage: err, Reason: reason, node: cfg.Name, alone: len(cfg.Nodes) == 1}
 		}
-		server, err = realnet.Start(cfg)
+		srv, err = server.Start(cfg)
 	}
 	if err != nil {
 		return err
 	}
-	n.setServer(server)
+	n.setServer(srv)
 	return nil
 }
 
-func (n *Node) setServer(server *realnet.Server) {
-	n.server.Store(server)
-	n.onServer(server)
+func (n *Node) setServer(srv *server.Server) {
+	n.server.Store(srv)
+	n.onServer(srv)
 }
 
 // supervise replaces each Server that stops in order to be reopened, until the node is stopped or fails.
 func (n *Node) supervise(ctx context.Context) error {
 	for {
-		server := n.server.Load()
+		srv := n.server.Load()
 		select {
 		case stopCtx := <-n.stop:
-			return server.Stop(stopCtx)
-		case <-server.Done():
+			return srv.Stop(stopCtx)
+		case <-srv.Done():
 		}
-		cfg, reopen := server.Successor()
+		cfg, reopen := srv.Successor()
 		if !reopen || ctx.Err() != nil {
-			return server.Close()
+			return srv.Close()
 		}
 		n.setServer(nil)
 		if err := n.startServer(ctx, cfg); err != nil {
@@ -166,8 +166,8 @@ const readyInterval = 10 * time.Millisecond
 func (n *Node) WaitReady(ctx context.Context) error {
 	for {
 		problem := errors.New("it is reopening its files")
-		if server := n.server.Load(); server != nil {
-			problem = server.Ready()
+		if srv := n.server.Load(); srv != nil {
+			problem = srv.Ready()
 		}
 		if problem == nil {
 			return nil

@@ -13,8 +13,8 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/kvstore/recovery"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
-	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
+	"github.com/openvstorage/arakoon-go/realnet/server"
 	"github.com/openvstorage/arakoon-go/realnet/survey"
 )
 
@@ -60,7 +60,7 @@ func isUnreadable(err error) bool {
 // prepareRejoin handles a node that cannot open its files because of damage. If the other nodes have
 // made the files unnecessary, it arranges for the next start to set them aside. Otherwise it leaves them
 // in place and returns the reason. recovery.SurvivingData.Dispensable explains the rule.
-func prepareRejoin(ctx context.Context, cfg realnet.Config, damage error) error {
+func prepareRejoin(ctx context.Context, cfg server.Config, damage error) error {
 	if err := cfg.Prepare(); err != nil {
 		return err
 	}
@@ -93,7 +93,7 @@ func prepareRejoin(ctx context.Context, cfg realnet.Config, damage error) error 
 // awaitMajority queries the other nodes until they have made the remains dispensable, and returns the
 // response of their master. It gives up early if they cannot form a majority.
 func awaitMajority(
-	ctx context.Context, cfg *realnet.Config, data recovery.SurvivingData, damage error,
+	ctx context.Context, cfg *server.Config, data recovery.SurvivingData, damage error,
 ) (master recovery.Response, err error) {
 	c, err := cfg.ClientConfig()
 	if err != nil {

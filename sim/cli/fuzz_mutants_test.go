@@ -69,7 +69,7 @@ func TestMutantsSkipTheBugsOfTheServerSimulation(t *testing.T) {
 	require.Len(t, chosen, len(core.InjectableBugs())-len(core.ServerBugs()))
 	for _, b := range core.ServerBugs() {
 		_, err := choose(injectableBugs(), []string{b.Name})
-		require.ErrorContains(t, err, "sim/simtest/server")
+		require.ErrorContains(t, err, "sim/simtest/internal/wholeserver")
 	}
 }
 

@@ -123,7 +123,7 @@ func choose(all []bug, names []string) ([]bug, error) {
 			return nil, usagef("unknown bug %q", name)
 		}
 		if all[i].needsServer() {
-			return nil, usagef("bug %q is in code that this simulator does not run. Next: use the whole-server simulation in sim/simtest/server", name)
+			return nil, usagef("bug %q is in code that this simulator does not run. Next: use the whole-server simulation in sim/simtest/internal/wholeserver", name)
 		}
 	}
 	return slices.DeleteFunc(all, func(b bug) bool { return b.needsServer() || len(names) > 0 && !slices.Contains(names, b.Name) }), nil

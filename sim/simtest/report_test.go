@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/server"
 )
 
 // This test fails if a new version of Go lacks the fields that package host uses to capture the message.
@@ -67,7 +67,7 @@ func TestReportShowsNativeWatches(t *testing.T) {
 
 func TestReportShowsTheChangesThatAResetSkips(t *testing.T) {
 	cfg := noRandomFaults
-	cfg.Configure = func(cfg *realnet.Config) { cfg.Limits.ChangeFeedBytes = 4 << 10 }
+	cfg.Configure = func(cfg *server.Config) { cfg.Limits.ChangeFeedBytes = 4 << 10 }
 	report := Fails(t, cfg, func(t *testing.T, c *Cluster) {
 		writer, watcher := c.Client(), c.Client()
 		go func() {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
-	"github.com/openvstorage/arakoon-go/realnet"
+	"github.com/openvstorage/arakoon-go/realnet/server"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/simtest/internal/history"
 	"github.com/openvstorage/arakoon-go/sim/simtest/internal/host"
@@ -39,7 +39,7 @@ type Config struct {
 	// Configure, if not nil, changes the settings of each node before it starts. Set it to
 	// etcdsim.EnablePort to open the etcd port. It must not change the names or addresses of the nodes,
 	// and the simulation replaces the disk, the listeners and the environment afterwards.
-	Configure func(*realnet.Config)
+	Configure func(*server.Config)
 	// Linearizable enables a check at the end of each seed that all updates and consistent reads were
 	// linearizable, and that each local read returned a state that once existed. Watches are not checked.
 	Linearizable bool

@@ -31,7 +31,7 @@ func requireShippedMetrics(t *testing.T, page string) {
 		require.NotEmpty(t, names, file)
 		for _, name := range names {
 			if strings.HasPrefix(name, "arakoon_backup_") {
-				continue // These need a destination, so package realnet checks them in requireShippedBackupMetrics.
+				continue // These need a destination, so package server checks them in requireShippedBackupMetrics.
 			}
 			found := strings.Contains(page, "\n"+name+" ") || strings.Contains(page, "\n"+name+"{")
 			require.True(t, found, "%s names %s, which no node reports", file, name)

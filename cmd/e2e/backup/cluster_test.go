@@ -15,8 +15,8 @@ import (
 
 	"github.com/openvstorage/arakoon-go/cmd/e2e/internal/harness"
 	"github.com/openvstorage/arakoon-go/cmd/internal/localcluster"
-	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
+	"github.com/openvstorage/arakoon-go/realnet/server/admin"
 )
 
 // founder is the node on which the tests restore.

@@ -19,7 +19,7 @@ type checker struct {
 	model    *model.Model
 }
 
-func newChecker(t *testing.T, s *server) *checker {
+func newChecker(t *testing.T, s *testServer) *checker {
 	return &checker{replayer: newReplayer(t, s), model: model.New(functions())}
 }
 

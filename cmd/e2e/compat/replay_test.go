@@ -35,12 +35,12 @@ func (r response) String() string {
 
 // replayer sends each row on the connection on which it was recorded.
 type replayer struct {
-	server  *server
+	server  *testServer
 	conns   map[int]net.Conn // open connections, by row.Conn
 	timeout time.Duration
 }
 
-func newReplayer(t *testing.T, s *server) *replayer {
+func newReplayer(t *testing.T, s *testServer) *replayer {
 	p := &replayer{server: s, conns: map[int]net.Conn{}, timeout: responseTimeout}
 	t.Cleanup(func() {
 		for _, conn := range p.conns {

@@ -14,11 +14,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/cmd/e2e/internal/harness"
-	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/certs/authority"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
+	"github.com/openvstorage/arakoon-go/realnet/server"
 )
 
 // variant is a configuration of the server that must not affect any response.
@@ -28,17 +28,17 @@ type variant struct {
 	tiny bool // segment rolls, checkpoints, compression and collapses happen during the replay
 }
 
-// server describes how to connect to a one-node cluster that runs in this process.
-type server struct {
+// testServer describes how to connect to a one-node cluster that runs in this process.
+type testServer struct {
 	clusterID string
 	addr      string
 	dialer    certs.Dialer
 }
 
 // startServer starts an empty server and waits until it serves consistent reads.
-func startServer(t *testing.T, v variant, clusterID string) *server {
-	s := &server{clusterID: clusterID}
-	cfg := realnet.Config{
+func startServer(t *testing.T, v variant, clusterID string) *testServer {
+	s := &testServer{clusterID: clusterID}
+	cfg := server.Config{
 		ClusterID:   clusterID,
 		Name:        nodeName,
 		Home:        harness.Dir(t),
@@ -57,7 +57,7 @@ func startServer(t *testing.T, v variant, clusterID string) *server {
 	if v.tls {
 		s.dialer.TLS = enableTLS(t, &cfg)
 	}
-	node, err := realnet.Start(cfg)
+	node, err := server.Start(cfg)
 	require.NoError(t, err)
 	t.Cleanup(func() { assert.NoError(t, node.Close()) })
 	s.addr = node.ClientAddrs()[0].String()
@@ -85,13 +85,13 @@ func startServer(t *testing.T, v variant, clusterID string) *server {
 }
 
 // enableTLS makes the client port require mutual TLS, and returns the configuration for a client.
-func enableTLS(t *testing.T, cfg *realnet.Config) *tls.Config {
+func enableTLS(t *testing.T, cfg *server.Config) *tls.Config {
 	const user = "replayer"
 	ca, err := authority.Create(filepath.Join(cfg.Home, "tls"), time.Now().AddDate(1, 0, 0))
 	require.NoError(t, err)
 	require.NoError(t, ca.Issue(authority.Subject{Name: nodeName, Node: true}))
 	require.NoError(t, ca.Issue(authority.Subject{Name: user}))
-	cfg.TLS = realnet.TLS{
+	cfg.TLS = server.TLS{
 		Paths:           certs.Paths{CA: ca.CAPath(), Cert: ca.CertPath(nodeName), Key: ca.KeyPath(nodeName)},
 		Service:         true,
 		ValidateService: true,

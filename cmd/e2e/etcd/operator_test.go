@@ -14,7 +14,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/cmd/e2e/internal/harness"
 	"github.com/openvstorage/arakoon-go/cmd/internal/localcluster"
-	"github.com/openvstorage/arakoon-go/realnet/admin"
+	"github.com/openvstorage/arakoon-go/realnet/server/admin"
 )
 
 // defaultPeriod stands for a configuration file that has no lease period.

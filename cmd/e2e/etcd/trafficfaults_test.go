@@ -16,7 +16,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/cmd/e2e/internal/harness"
 	"github.com/openvstorage/arakoon-go/cmd/internal/localcluster"
-	"github.com/openvstorage/arakoon-go/realnet/admin"
+	"github.com/openvstorage/arakoon-go/realnet/server/admin"
 )
 
 // trafficFault is a fault under which the robustness traffic runs.

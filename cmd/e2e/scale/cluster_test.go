@@ -19,8 +19,8 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/e2e/internal/rawload"
 	"github.com/openvstorage/arakoon-go/cmd/internal/load"
 	"github.com/openvstorage/arakoon-go/cmd/internal/localcluster"
-	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/server/admin"
 )
 
 const (

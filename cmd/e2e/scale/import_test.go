@@ -23,7 +23,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/internal/adminclient"
 	"github.com/openvstorage/arakoon-go/cmd/internal/localcluster"
 	"github.com/openvstorage/arakoon-go/cmd/internal/ocaml/ocamltest"
-	"github.com/openvstorage/arakoon-go/realnet/admin"
+	"github.com/openvstorage/arakoon-go/realnet/server/admin"
 )
 
 // The test gives the same keys to new clusters, once as a dump for "arakoon load" and twice as a

@@ -21,8 +21,8 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/e2e/internal/kubeload"
 	"github.com/openvstorage/arakoon-go/cmd/internal/localcluster"
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/server/admin"
 )
 
 // mixedSizes holds the sizes of values that fit in a leaf, in one page, and in many pages.

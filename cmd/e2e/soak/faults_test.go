@@ -18,8 +18,8 @@ import (
 
 	"github.com/openvstorage/arakoon-go/cmd/e2e/internal/harness"
 	"github.com/openvstorage/arakoon-go/cmd/internal/localcluster"
-	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/server/admin"
 )
 
 // victim specifies the role of the node that a fault affects.

@@ -15,10 +15,10 @@ import (
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/realnet/address"
-	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/config"
+	"github.com/openvstorage/arakoon-go/realnet/server/admin"
 )
 
 // ErrNoAdminPort is returned if the node's section of the configuration file has no admin_port.

@@ -14,8 +14,8 @@ import (
 
 	"github.com/openvstorage/arakoon-go/cmd/internal/connect"
 	"github.com/openvstorage/arakoon-go/cmd/internal/term"
-	"github.com/openvstorage/arakoon-go/realnet/admin/diagnosis"
 	"github.com/openvstorage/arakoon-go/realnet/config"
+	"github.com/openvstorage/arakoon-go/realnet/server/admin/diagnosis"
 )
 
 func nodeStatusCommand(a *term.App) *cobra.Command {

@@ -12,10 +12,10 @@ import (
 
 	"github.com/openvstorage/arakoon-go/cmd/internal/connect"
 	"github.com/openvstorage/arakoon-go/cmd/internal/term"
-	"github.com/openvstorage/arakoon-go/realnet/admin"
-	"github.com/openvstorage/arakoon-go/realnet/admin/diagnosis"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/config"
+	"github.com/openvstorage/arakoon-go/realnet/server/admin"
+	"github.com/openvstorage/arakoon-go/realnet/server/admin/diagnosis"
 )
 
 // watchInterval is the refresh interval of --watch.

@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/cmd/internal/term"
-	"github.com/openvstorage/arakoon-go/realnet/admin"
-	"github.com/openvstorage/arakoon-go/realnet/admin/diagnosis"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/config"
+	"github.com/openvstorage/arakoon-go/realnet/server/admin"
+	"github.com/openvstorage/arakoon-go/realnet/server/admin/diagnosis"
 )
 
 // paragraph is the format of the lines that follow a table.

@@ -12,8 +12,8 @@ import (
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/cmd/internal/tlssetup"
-	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/safepath"
+	"github.com/openvstorage/arakoon-go/realnet/server"
 )
 
 // Single returns the path of the configuration file in the state directory dir. If the file does
@@ -48,7 +48,7 @@ func Single(dir string, node Node) (path string, err error) {
 // empty data directory. Such a directory may belong to a cluster node whose configuration file is
 // missing. Starting a new node there would present an empty cluster to that node's clients.
 func checkUnused(dir string) error {
-	if err := realnet.RefuseEtcdDir(dir); err != nil {
+	if err := server.RefuseEtcdDir(dir); err != nil {
 		return err
 	}
 	entries, _ := os.ReadDir(dir) // errors are reported when the directory is written to

@@ -11,8 +11,8 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/internal/term"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
-	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/config"
+	"github.com/openvstorage/arakoon-go/realnet/server"
 )
 
 // Store identifies a store file on a read-only disk.
@@ -66,7 +66,7 @@ func OpenStore(a *term.App, args []string, node string) (Store, error) {
 // node runs. A snapshot is only ever replaced atomically. The head.db of a witness does not
 // qualify, because it is modified in place.
 func isHeadCopy(dir, name string) bool {
-	if name != realnet.HeadFile {
+	if name != server.HeadFile {
 		return false
 	}
 	s, err := offline.DescribeStore(filepath.Join(dir, name))

@@ -16,9 +16,9 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/internal/term"
 	"github.com/openvstorage/arakoon-go/core/tlog"
 	"github.com/openvstorage/arakoon-go/docs"
-	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/safepath"
+	"github.com/openvstorage/arakoon-go/realnet/server"
 )
 
 // Command returns the command "arakoon etcd".
@@ -65,7 +65,7 @@ func prepare(s *settings) (*config.Config, error) {
 		m.clusterID = tlog.ClusterID(d, ".")
 	}
 	cfg, err := s.translate(m)
-	if err = cmp.Or(realnet.RefuseEtcdDir(s.dataDir()), err); err != nil {
+	if err = cmp.Or(server.RefuseEtcdDir(s.dataDir()), err); err != nil {
 		return nil, err
 	}
 	peerTLS, err := checkPeerCertificate(cfg)

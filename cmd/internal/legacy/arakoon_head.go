@@ -18,10 +18,10 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/core/tlog"
-	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 	"github.com/openvstorage/arakoon-go/realnet/safepath"
+	"github.com/openvstorage/arakoon-go/realnet/server"
 )
 
 // Exit codes of --inject-as-head, as defined by the OCaml Arakoon.
@@ -51,7 +51,7 @@ func injectAsHead(a *term.App, call *Invocation) error {
 	if err := safepath.CheckForRoot(n.HeadDir); err != nil {
 		return err
 	}
-	file, head := call.args[0], filepath.Join(n.HeadDir, realnet.HeadFile)
+	file, head := call.args[0], filepath.Join(n.HeadDir, server.HeadFile)
 	next, err := offline.CheckStore(file)
 	if err != nil {
 		return term.ExitErrorf(ExitNewHead, "cannot read the new head: %w", err)

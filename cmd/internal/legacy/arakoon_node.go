@@ -15,8 +15,8 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/internal/serve"
 	"github.com/openvstorage/arakoon-go/cmd/internal/term"
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/config"
+	"github.com/openvstorage/arakoon-go/realnet/server"
 )
 
 // envDetached is set in the environment of the child process that -daemonize starts. An extra
@@ -107,7 +107,7 @@ func catchUpOnly(a *term.App, call *Invocation, o *serve.NodeOptions) error {
 		return catchUpError(failures)
 	}
 	o.OnlyPeer = call.sourceNode
-	o.Task = func(ctx context.Context, s *realnet.Server) error {
+	o.Task = func(ctx context.Context, s *server.Server) error {
 		if err := awaitApplied(ctx, s, target, 3*s.Status().StallTimeout+10*time.Second); err != nil {
 			return catchUpError(fmt.Errorf("%w. Next: check that this node is a cluster member or is listed in the source node's configuration file", err))
 		}
@@ -136,7 +136,7 @@ func appliedOn(a *term.App, call *Invocation, name string) (core.Instance, error
 
 // awaitApplied waits until s has applied instance target. It returns an error if the node makes no
 // progress for stallTimeout.
-func awaitApplied(ctx context.Context, s *realnet.Server, target core.Instance, stallTimeout time.Duration) error {
+func awaitApplied(ctx context.Context, s *server.Server, target core.Instance, stallTimeout time.Duration) error {
 	progress := uint64(0)
 	movedAt := time.Now()
 	for st := s.Status(); st.Applied < target; st = s.Status() {
@@ -175,7 +175,7 @@ func collapseLocal(a *term.App, call *Invocation, name string, keep int) error {
 	}
 	if !running {
 		return serve.RunNode(a, &serve.NodeOptions{Config: call.config, Name: name, Arakoon: true, OnlyPeer: name,
-			Task: func(ctx context.Context, s *realnet.Server) error { return collapseIsolated(ctx, s, keep) }})
+			Task: func(ctx context.Context, s *server.Server) error { return collapseIsolated(ctx, s, keep) }})
 	}
 	r, err := dialNode(a, call, name)
 	if err != nil {
@@ -185,7 +185,7 @@ func collapseLocal(a *term.App, call *Invocation, name string, keep int) error {
 	return r.Collapse(a.Ctx, int32(min(keep, math.MaxInt32)), func(int, int) {})
 }
 
-func collapseIsolated(ctx context.Context, s *realnet.Server, keep int) error {
+func collapseIsolated(ctx context.Context, s *server.Server, keep int) error {
 	if err := awaitApplied(ctx, s, s.Status().Commit, arakoonTimeout); err != nil {
 		return err
 	}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/cmd/internal/adminclient"
-	"github.com/openvstorage/arakoon-go/realnet/admin"
+	"github.com/openvstorage/arakoon-go/realnet/server/admin"
 )
 
 // StatusTimeout is the timeout for a request to a node's admin port. It is a variable only so that tests

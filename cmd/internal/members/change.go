@@ -13,10 +13,10 @@ import (
 
 	"github.com/openvstorage/arakoon-go/cmd/internal/adminclient"
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/config"
+	"github.com/openvstorage/arakoon-go/realnet/server/admin"
 )
 
 // retryInterval is the interval at which a membership request is sent again until it completes.

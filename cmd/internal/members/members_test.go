@@ -14,10 +14,10 @@ import (
 
 	"github.com/openvstorage/arakoon-go/cmd/internal/adminclient"
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
+	"github.com/openvstorage/arakoon-go/realnet/server/admin"
 	"github.com/openvstorage/arakoon-go/realnet/survey"
 )
 

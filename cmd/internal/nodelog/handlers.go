@@ -10,7 +10,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/openvstorage/arakoon-go/realnet"
+	"github.com/openvstorage/arakoon-go/realnet/server"
 )
 
 // filter is a slog.Handler that records every line for the crash log, and forwards a line to the
@@ -37,7 +37,7 @@ func (f filter) Handle(ctx context.Context, r slog.Record) error {
 // WithAttrs implements slog.Handler.
 func (f filter) WithAttrs(attrs []slog.Attr) slog.Handler {
 	for _, a := range attrs {
-		if a.Key == realnet.LogComponent {
+		if a.Key == server.LogComponent {
 			f.component = a.Value.String()
 			continue
 		}

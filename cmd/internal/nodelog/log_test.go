@@ -11,8 +11,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/config"
+	"github.com/openvstorage/arakoon-go/realnet/server"
 )
 
 // TestALogFileThatIsRemoved checks that later lines survive a rotation without a signal.
@@ -43,8 +43,8 @@ func onConsole(t *testing.T, n config.Node) (*Log, *bytes.Buffer) {
 func TestLog_ComponentsHaveLevelsOfTheirOwn(t *testing.T) {
 	l, out := onConsole(t, config.Node{LogLevel: slog.LevelInfo, LogLevels: map[string]slog.Level{"paxos": slog.LevelDebug, "server": slog.LevelError}})
 	for _, component := range []string{"paxos", "server", "tlog_map"} {
-		l.With(realnet.LogComponent, component).Debug("d", "of", component)
-		l.With(realnet.LogComponent, component, "of", component).Info("two\nlines", "key", "a\nb")
+		l.With(server.LogComponent, component).Debug("d", "of", component)
+		l.With(server.LogComponent, component, "of", component).Info("two\nlines", "key", "a\nb")
 	}
 	const start = `\d{4}-\d\d-\d\d \d\d:\d\d:\d\d \d{6} [+-]\d{4} - \S* - \d+/0000 - arakoon - `
 	require.Regexp(t, "^"+start+`0 - debug - d of=paxos\n`+start+`1 - info - two; lines of=paxos key="a\\nb"\n`+start+`2 - info - two; lines of=tlog_map .*\n$`, out.String())

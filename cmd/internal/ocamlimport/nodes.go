@@ -13,9 +13,9 @@ import (
 
 	"github.com/openvstorage/arakoon-go/cmd/internal/bulk"
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/osdisk"
+	"github.com/openvstorage/arakoon-go/realnet/server"
 )
 
 // unfinishedFile is the name of a marker file that exists in each node's home directory while an
@@ -33,8 +33,8 @@ func CheckFinished(home string) error {
 // Nodes imports data into a new cluster whose voters are all configured on this machine and are not
 // running.
 type Nodes struct {
-	Configs  []realnet.Config // startup configuration of each node, with absolute paths
-	Timeout  time.Duration    // timeout for each request
+	Configs  []server.Config // startup configuration of each node, with absolute paths
+	Timeout  time.Duration   // timeout for each request
 	Progress Progress
 }
 
@@ -136,7 +136,7 @@ func (n *Nodes) fill(ctx context.Context, r *running, content *Content) error {
 
 // running is a set of nodes that run inside this process.
 type running struct {
-	servers []*realnet.Server
+	servers []*server.Server
 	ports   map[string]*pipeListener // client listeners by node name
 }
 
@@ -146,7 +146,7 @@ const (
 	memoryDivisor = 6
 )
 
-func (r *running) start(configs []realnet.Config) error {
+func (r *running) start(configs []server.Config) error {
 	for _, c := range configs {
 		r.ports[c.Name] = newPipeListener()
 		c.ClientListener = r.ports[c.Name]
@@ -156,11 +156,11 @@ func (r *running) start(configs []realnet.Config) error {
 		c.ReadOnly = false
 		c.StoreCache = storeCache
 		c.Limits.MemoryDivisor = memoryDivisor
-		server, err := realnet.Start(c)
+		srv, err := server.Start(c)
 		if err != nil {
 			return fmt.Errorf("node %s: %w", c.Name, err)
 		}
-		r.servers = append(r.servers, server)
+		r.servers = append(r.servers, srv)
 	}
 	return nil
 }

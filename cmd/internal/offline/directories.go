@@ -15,8 +15,8 @@ import (
 	"github.com/openvstorage/arakoon-go/core/tlog"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/recovery"
-	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/config"
+	"github.com/openvstorage/arakoon-go/realnet/server"
 )
 
 // Directories opens the directories of stopped nodes as Disks, and closes them together. The zero
@@ -69,7 +69,7 @@ func (d *Directories) files(logDir, archive string, stores []string) (replica.Fi
 // Node opens the configured directories of n.
 func (d *Directories) Node(n *config.Node) (replica.Files, error) {
 	stores := []string{filepath.Join(n.StoreDir(), n.StoreFile())}
-	if head := filepath.Join(n.HeadDir, realnet.HeadFile); n.HeadDir != "" && !n.Witness && fileExists(head) {
+	if head := filepath.Join(n.HeadDir, server.HeadFile); n.HeadDir != "" && !n.Witness && fileExists(head) {
 		stores = append(stores, head)
 	}
 	return d.files(n.TLogDir, n.TLXDir, stores)
@@ -131,7 +131,7 @@ func (d *Directories) Find(root string, nodes []string) (replica.Files, error) {
 		node, isStore := strings.CutSuffix(filepath.Base(path), ".db")
 		switch name := e.Name(); {
 		case e.IsDir():
-		case name == realnet.HeadFile:
+		case name == server.HeadFile:
 			heads = append(heads, path)
 		case isStore && slices.Contains(nodes, node):
 			named = append(named, path)

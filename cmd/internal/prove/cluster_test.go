@@ -12,11 +12,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
+	"github.com/openvstorage/arakoon-go/realnet/server"
 )
 
 // Three nodes in two datacentres checkpoint, roll and collapse continuously, and are closed during
@@ -33,9 +33,9 @@ func TestExamine_FindsEveryAcknowledgedUpdate(t *testing.T) {
 		clients[i], n.ClientPort = listener(t)
 		cc.Nodes = append(cc.Nodes, client.Node{Name: n.Name, Addresses: []string{clients[i].Addr().String()}})
 	}
-	var servers []*realnet.Server
+	var servers []*server.Server
 	for i := range nodes {
-		s, err := realnet.Start(realnet.Config{ClusterID: "ricky", Nodes: nodes, Name: nodes[i].Name, Home: filepath.Join(dir, nodes[i].Name),
+		s, err := server.Start(server.Config{ClusterID: "ricky", Nodes: nodes, Name: nodes[i].Name, Home: filepath.Join(dir, nodes[i].Name),
 			LeasePeriod: 3 * time.Second, Rule: core.RuleLocality, PeerListener: peers[i], ClientListener: clients[i],
 			TLogMaxEntries: 16, CheckpointEntries: 50})
 		require.NoError(t, err)

@@ -23,8 +23,8 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/recovery"
-	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/config"
+	"github.com/openvstorage/arakoon-go/realnet/server"
 	"github.com/openvstorage/arakoon-go/realnet/survey"
 )
 
@@ -151,7 +151,7 @@ func loadNodeConfig(a *term.App) (*config.Config, error) {
 // configuredMember describes n as the log records it.
 func configuredMember(cfg *config.Config, n *config.Node) core.Member {
 	return core.Member{Name: n.Name, Datacentre: n.Datacentre, Witness: n.Witness,
-		Address: realnet.NodesOf(cfg).Find(n.Name).LogAddress()}
+		Address: server.NodesOf(cfg).Find(n.Name).LogAddress()}
 }
 
 // resume continues a recovery that was interrupted after it had renamed some of the old files.
@@ -341,7 +341,7 @@ func survivorFiles(dirs *offline.Directories, n *config.Node, writable bool) (re
 		return recovery.Source{}, err
 	}
 	serve.UnlinkWitnessStore(n)
-	c, err := realnet.ConfigOf(&config.Config{}, n)
+	c, err := server.ConfigOf(&config.Config{}, n)
 	if err != nil {
 		return recovery.Source{}, err
 	}

@@ -21,11 +21,11 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/internal/term"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/docs"
-	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/etcd"
 	"github.com/openvstorage/arakoon-go/realnet/node"
 	"github.com/openvstorage/arakoon-go/realnet/safepath"
+	"github.com/openvstorage/arakoon-go/realnet/server"
 )
 
 // ServerCommand returns the command "arakoon server".
@@ -88,7 +88,7 @@ type NodeOptions struct {
 	Etcd    *EtcdOptions // if not nil, replaces Config
 	// Task is an optional function to run instead of serving clients. The node stops when it
 	// returns.
-	Task     func(ctx context.Context, s *realnet.Server) error
+	Task     func(ctx context.Context, s *server.Server) error
 	OnlyPeer string // if not empty, the only peer that the node communicates with
 }
 
@@ -143,7 +143,7 @@ func RunNode(a *term.App, o *NodeOptions) error {
 		return err
 	}
 	rc.Functions = a.Functions
-	if err := realnet.FitProcess(&rc); err != nil {
+	if err := server.FitProcess(&rc); err != nil {
 		log.Fatal("node failed to start", "reason", err)
 		return startError(cfg, n, err)
 	}
@@ -176,19 +176,19 @@ type runningNode struct {
 	section *config.Node
 	options *NodeOptions
 	log     *nodelog.Log
-	server  atomic.Pointer[realnet.Server] // nil during a reopen, and after one that has failed
-	started chan struct{}                  // signals that server has been set
+	server  atomic.Pointer[server.Server] // nil during a reopen, and after one that has failed
+	started chan struct{}                 // signals that server has been set
 }
 
 // setServer is called by package node with each new Server, and with nil before a reopen.
-func (r *runningNode) setServer(server *realnet.Server) {
-	r.server.Store(server)
-	if server == nil {
+func (r *runningNode) setServer(srv *server.Server) {
+	r.server.Store(srv)
+	if srv == nil {
 		runtime.GC() // free the old caches before the new ones fill up
 		return
 	}
 	if r.options.Arakoon && r.options.Task == nil {
-		go allowNewNodes(server, r.file)
+		go allowNewNodes(srv, r.file)
 	}
 	select {
 	case r.started <- struct{}{}:
@@ -208,15 +208,15 @@ func (r *runningNode) startFailed(err error) error {
 
 // status is safe for concurrent use.
 func (r *runningNode) status() replica.Status {
-	if server := r.server.Load(); server != nil {
-		return server.Status()
+	if srv := r.server.Load(); srv != nil {
+		return srv.Status()
 	}
 	return replica.Status{Name: r.section.Name}
 }
 
 // runTask runs task and then stops the node, even if the task fails or is interrupted. It
 // repeats a task that has failed because the node had to be reopened.
-func runTask(a *term.App, r *runningNode, task func(context.Context, *realnet.Server) error) (failure error) {
+func runTask(a *term.App, r *runningNode, task func(context.Context, *server.Server) error) (failure error) {
 	defer func() { _ = r.node.Close() }() // stop has already reported the result
 	for {
 		select {
@@ -227,8 +227,8 @@ func runTask(a *term.App, r *runningNode, task func(context.Context, *realnet.Se
 			}
 			return cmp.Or(failure, r.node.Close())
 		}
-		if server := r.server.Load(); server != nil {
-			failure = errors.Join(task(a.Ctx, server), stop(server.Stop, nil))
+		if srv := r.server.Load(); srv != nil {
+			failure = errors.Join(task(a.Ctx, srv), stop(srv.Stop, nil))
 			if failure == nil || a.Ctx.Err() != nil {
 				return failure
 			}
@@ -262,10 +262,10 @@ func openNodeLog(a *term.App, n *config.Node, o *NodeOptions) (*nodelog.Log, err
 	return log, nil
 }
 
-// ServerConfig builds the realnet configuration for node n. Relative paths in the configuration
+// ServerConfig builds the server configuration for node n. Relative paths in the configuration
 // file are resolved against the working directory.
-func ServerConfig(cfg *config.Config, n *config.Node, o *NodeOptions, log *nodelog.Log) (realnet.Config, error) {
-	c, err := realnet.ConfigOf(cfg, n)
+func ServerConfig(cfg *config.Config, n *config.Node, o *NodeOptions, log *nodelog.Log) (server.Config, error) {
+	c, err := server.ConfigOf(cfg, n)
 	c.Release = docs.Version()
 	c.Etcd = etcd.Start
 	c.Log = log.Logger
@@ -279,19 +279,19 @@ func ServerConfig(cfg *config.Config, n *config.Node, o *NodeOptions, log *nodel
 // allowNewNodes reloads the configuration file every second until the server stops, and allows
 // newly listed nodes to connect. It ignores an invalid file, which may be in the middle of being
 // written.
-func allowNewNodes(server *realnet.Server, started *config.Config) {
-	allowed := realnet.NodesOf(started)
+func allowNewNodes(srv *server.Server, started *config.Config) {
+	allowed := server.NodesOf(started)
 	for tick := time.Tick(time.Second); ; {
 		select {
 		case <-tick:
-		case <-server.Done():
+		case <-srv.Done():
 			return
 		}
 		cfg, _, err := config.Load(started.File)
 		if err != nil || cfg.ClusterID != started.ClusterID {
 			continue
 		}
-		if nodes := realnet.NodesOf(cfg); !reflect.DeepEqual(nodes, allowed) && server.AllowNodes(nodes) == nil {
+		if nodes := server.NodesOf(cfg); !reflect.DeepEqual(nodes, allowed) && srv.AllowNodes(nodes) == nil {
 			allowed = nodes
 		}
 	}

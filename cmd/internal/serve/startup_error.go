@@ -21,9 +21,9 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/recovery"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
-	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/safepath"
+	"github.com/openvstorage/arakoon-go/realnet/server"
 )
 
 // NodeToRun returns the named node, or this machine's node if name is empty. It returns an error if
@@ -67,7 +67,7 @@ func CheckDirs(n *config.Node) error {
 		{"tlx_dir", n.TLXDir, term.ExitTLXDir},
 		{"head_dir", n.HeadDir, term.ExitHeadDir},
 	} {
-		if err := realnet.RefuseEtcdDir(d.path); err != nil {
+		if err := server.RefuseEtcdDir(d.path); err != nil {
 			return term.WithExitCode(term.ExitConfig, err)
 		}
 		if err := probeDir(d.path); err != nil {
@@ -110,7 +110,7 @@ func probeDir(dir string) error {
 // the home directory, where scripts expect a store. head is the absolute path of head.db, which a
 // witness uses as its store.
 func witnessLink(n *config.Node) (link, head string) {
-	head, _ = filepath.Abs(filepath.Join(n.HeadDir, realnet.HeadFile)) // ServerConfig has already resolved this path
+	head, _ = filepath.Abs(filepath.Join(n.HeadDir, server.HeadFile)) // ServerConfig has already resolved this path
 	return filepath.Join(n.Home, n.Name+".db"), head
 }
 
@@ -126,7 +126,7 @@ func linkWitnessStore(n *config.Node) {
 // it is in use.
 func UnlinkWitnessStore(n *config.Node) {
 	link, _ := witnessLink(n)
-	if to, err := os.Readlink(link); err == nil && filepath.Base(to) == realnet.HeadFile && !n.Witness {
+	if to, err := os.Readlink(link); err == nil && filepath.Base(to) == server.HeadFile && !n.Witness {
 		_ = os.Remove(link) // CheckDirs has verified that home is writable
 	}
 }
@@ -206,9 +206,9 @@ func startError(cfg *config.Config, n *config.Node, err error) error {
 	case errors.Is(err, disk.ErrLocked):
 		return term.ExitErrorf(term.ExitConfig, "Could not get the required lock at %s, "+
 			"this node must already be running in another process: %w; stop that process first", n.TLogDir, err)
-	case errors.Is(err, realnet.ErrCertificate) && errors.Is(err, os.ErrNotExist):
+	case errors.Is(err, server.ErrCertificate) && errors.Is(err, os.ErrNotExist):
 		return term.ExitErrorf(term.ExitConfig, "%w; copy the file from the machine on which arakoon tls created it", err)
-	case errors.Is(err, realnet.ErrCertificate):
+	case errors.Is(err, server.ErrCertificate):
 		return term.WithExitCode(term.ExitConfig, term.WithFileAdvice(err))
 	case errors.Is(err, replica.ErrConfiguration):
 		return term.WithExitCode(term.ExitConfig, err)

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/openvstorage/arakoon-go/realnet/admin"
+	"github.com/openvstorage/arakoon-go/realnet/server/admin"
 )
 
 // Config holds the settings of a Proxy. Its functions must be safe for concurrent use.

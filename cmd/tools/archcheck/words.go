@@ -36,7 +36,7 @@ var reservedWords = []struct {
 	word, dirs *regexp.Regexp
 	reason     string
 }{
-	{regexp.MustCompile(`[hH]istor(y|ies)`), regexp.MustCompile(`^kvstore/(archive|change|recovery)|/chart$`),
+	{regexp.MustCompile(`[hH]istor(y|ies)`), regexp.MustCompile(`^kvstore/(archive|change|recovery)|/(changelist|chart)$`),
 		"history means old MVCC versions: use branch, timeline, feed or series"},
 	{regexp.MustCompile(`[aA]dmi(t|ssion)`), regexp.MustCompile(`^core$`),
 		"admission means overload control: a voter is promoted, and an update is validated"},

@@ -1,4 +1,4 @@
-// Package backend defines the interfaces between a node (package realnet) and its etcd API server
+// Package backend defines the interfaces between a node (package realnet/server) and its etcd API server
 // (package realnet/etcd). Both packages import backend and neither imports the other, so gRPC is
 // linked only into programs that connect the two.
 package backend
@@ -20,7 +20,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/etcdlimits"
 	"github.com/openvstorage/arakoon-go/realnet/internal/metrics"
-	"github.com/openvstorage/arakoon-go/realnet/watchers"
+	"github.com/openvstorage/arakoon-go/realnet/internal/watchers"
 )
 
 // Start is a function that serves the etcd API on the listeners until the returned Port is closed.

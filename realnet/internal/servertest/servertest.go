@@ -8,9 +8,9 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
-	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/internal/sys"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
+	"github.com/openvstorage/arakoon-go/realnet/server"
 )
 
 // Start starts the only node of a new cluster, and waits until it serves as master. It replaces the
@@ -18,11 +18,11 @@ import (
 //
 // A node delays its first election by a random time of up to an eighth of the lease period. Start
 // skips this delay by advancing the node's clock once.
-func Start(cfg realnet.Config) (*realnet.Server, error) {
+func Start(cfg server.Config) (*server.Server, error) {
 	var skipped atomic.Int64
 	cfg.LeasePeriod = nettest.LeasePeriod
 	cfg.Environment.Clock = func() core.Time { return sys.BootClock().Add(time.Duration(skipped.Load())) }
-	s, err := realnet.Start(cfg)
+	s, err := server.Start(cfg)
 	if err != nil {
 		return nil, err
 	}

@@ -20,7 +20,7 @@ type Clock struct {
 	skipped atomic.Int64 // sum of all jumps, in nanoseconds
 }
 
-// Now returns the current time. It is meant for realnet.Environment.Clock.
+// Now returns the current time. It is meant for server.Environment.Clock.
 func (c *Clock) Now() core.Time { return sys.BootClock().Add(time.Duration(c.skipped.Load())) }
 
 // Advance moves the clock forward by d. The timer of an event loop runs in real time, so the caller

@@ -31,8 +31,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 
-	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/etcd"
+	"github.com/openvstorage/arakoon-go/realnet/server"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/simtest"
 	"github.com/openvstorage/arakoon-go/sim/simtest/internal/host"
@@ -42,7 +42,7 @@ const etcdPort = 2379
 
 // EnablePort makes a node serve etcd's API. Assign it to the field Configure of [simtest.Config], or call
 // it from your own function for that field.
-func EnablePort(cfg *realnet.Config) {
+func EnablePort(cfg *server.Config) {
 	cfg.Etcd = etcd.Start
 	cfg.EnableEtcd = true
 	for i := range cfg.Nodes {

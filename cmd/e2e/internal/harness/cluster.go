@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/cmd/internal/localcluster"
-	"github.com/openvstorage/arakoon-go/realnet/admin"
+	"github.com/openvstorage/arakoon-go/realnet/server/admin"
 )
 
 // Timeout limits waits for a state that a healthy cluster reaches within seconds, such as having

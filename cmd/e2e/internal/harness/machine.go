@@ -30,7 +30,7 @@ const (
 )
 
 // MachineBinary returns a variant of the arakoon command that supports [PauseWithClock] and
-// [Partition]. It differs from [Binary] only in the Clock and Dial functions of its realnet.Environment.
+// [Partition]. It differs from [Binary] only in the Clock and Dial functions of its server.Environment.
 func MachineBinary(t testing.TB) string {
 	t.Helper()
 	return Build(t, Program{Patches: machinePatches})

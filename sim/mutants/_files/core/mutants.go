@@ -51,7 +51,7 @@ func ClearInjectedBugs() { clear(injected) }
 func InjectableBugs() []BugInfo { return bugs }
 
 // ServerBugs returns the descriptions of the bugs whose run is "server". They are left to the
-// whole-server simulation in package sim/simtest/server, and the table lists no seed for them.
+// whole-server simulation in package sim/simtest/internal/wholeserver, and the table lists no seed for them.
 func ServerBugs() []BugInfo {
 	var selected []BugInfo
 	for _, b := range bugs {

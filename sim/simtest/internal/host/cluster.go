@@ -1,7 +1,7 @@
 // Package host runs a cluster of unmodified production nodes, and a program that uses it, in one
 // bubble of package testing/synctest. Packages simtest and etcdsim are its public interface.
 //
-//	program ─► client ─► vnet ─► realnet.Server ─► simulated disk
+//	program ─► client ─► vnet ─► server.Server ─► simulated disk
 //	              │        │          │   └─► vnet ─► other nodes
 //	           history     └─ sched ──┴─► observer ─► history
 //
@@ -32,7 +32,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
-	"github.com/openvstorage/arakoon-go/realnet"
+	"github.com/openvstorage/arakoon-go/realnet/server"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/simtest/internal/history"
 	"github.com/openvstorage/arakoon-go/sim/simtest/internal/sched"
@@ -47,7 +47,7 @@ type Options struct {
 	Timeout   time.Duration
 	Without   Faults
 	Functions command.Functions
-	Configure func(*realnet.Config)
+	Configure func(*server.Config)
 	// Only, if not nil, holds the IDs of the random faults to inject. All others are left out.
 	Only map[string]bool
 	// Timeline enables the recording for the HTML page.

@@ -12,9 +12,9 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
-	"github.com/openvstorage/arakoon-go/realnet"
 	realnode "github.com/openvstorage/arakoon-go/realnet/node"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
+	"github.com/openvstorage/arakoon-go/realnet/server"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
@@ -81,7 +81,7 @@ func (b *bootClock) setRate(ppm int64) {
 }
 
 // server returns the running Server, or nil if the node is down or still starting.
-func (n *node) server() *realnet.Server {
+func (n *node) server() *server.Server {
 	if n.process == nil {
 		return nil
 	}
@@ -96,9 +96,9 @@ func (n *node) peer() peer.Node {
 
 // baseConfig returns the settings that all processes of the node share. The sizes are small, so that
 // a short run fills log segments and writes checkpoints.
-func (n *node) baseConfig() realnet.Config {
+func (n *node) baseConfig() server.Config {
 	c := n.c
-	cfg := realnet.Config{ClusterID: clusterID, Name: n.name, LeasePeriod: c.opts.Lease, DiskTimeout: c.opts.Lease, Functions: c.opts.Functions,
+	cfg := server.Config{ClusterID: clusterID, Name: n.name, LeasePeriod: c.opts.Lease, DiskTimeout: c.opts.Lease, Functions: c.opts.Functions,
 		StoreCache: 256 << 10, TLogMaxSize: 64 << 10, TLogMaxEntries: 32, NoCompression: true, RetentionEntries: c.tuning.retainedEntries,
 		CheckpointEntries: c.tuning.checkpointEntries, CheckpointPeriod: 5 * c.opts.Lease}
 	for _, other := range c.nodes {
@@ -123,7 +123,7 @@ type process struct {
 	node   *node
 	net    *vnet.Process
 	clock  *bootClock
-	server *realnet.Server // nil while the node opens or reopens its files
+	server *server.Server // nil while the node opens or reopens its files
 	dead   bool
 
 	paused  atomic.Int32    // number of faults that suspend the process
@@ -152,7 +152,7 @@ func (n *node) startIfDue() {
 		o := newObserver(p)
 		cfg.Functions = recording(cfg.Functions, o.effects)
 		cfg.Disk = processDisk{p, n.disk}
-		cfg.Environment = realnet.Environment{
+		cfg.Environment = server.Environment{
 			Clock: p.now, Dial: p.net.Dial, Listen: p.listen, Rand: random.Fill, Yield: p.yield, Observer: o,
 		}
 		p.exit(p.run(cfg))
@@ -160,7 +160,7 @@ func (n *node) startIfDue() {
 }
 
 // run is the equivalent of the command "arakoon server". It must be called without the mutex.
-func (p *process) run(cfg realnet.Config) error {
+func (p *process) run(cfg server.Config) error {
 	running, err := realnode.Start(p.terminated, cfg, p.setServer)
 	if err != nil {
 		return err
@@ -187,12 +187,12 @@ func (p *process) listen(address string) (net.Listener, error) {
 }
 
 // setServer must be called without the mutex.
-func (p *process) setServer(server *realnet.Server) {
+func (p *process) setServer(srv *server.Server) {
 	loop := p.node.c.loop
 	loop.Lock()
 	defer loop.Unlock()
-	p.server = server
-	if server != nil && !p.dead {
+	p.server = srv
+	if srv != nil && !p.dead {
 		p.node.checkRejoin()
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/simtest/internal/history"
 )
 
-// observer implements realnet.Observer for one process. Its methods are called without the mutex.
+// observer implements server.Observer for one process. Its methods are called without the mutex.
 type observer struct {
 	p *process
 	// effects is a hash of the writes and results of the user functions in the instance that is being

@@ -14,8 +14,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/config"
+	"github.com/openvstorage/arakoon-go/realnet/server"
 )
 
 // machine is the content of a file that a node shares with the test and with the other nodes. Its
@@ -27,7 +27,7 @@ type machine struct {
 }
 
 // controlMachine lets the test stop the node's clock and cut its connections to other nodes.
-func controlMachine(env *realnet.Environment, cfg *config.Config, n *config.Node) {
+func controlMachine(env *server.Environment, cfg *config.Config, n *config.Node) {
 	dir := filepath.Dir(cfg.File)
 	own, err := mapMachine(dir, fmt.Sprint(n.MessagingPort), os.O_CREATE)
 	if err != nil {

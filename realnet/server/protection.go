@@ -1,0 +1,389 @@
+package server
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net"
+	"sync/atomic"
+	"time"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore/auth"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/certs"
+	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/internal/tlslistener"
+	"github.com/openvstorage/arakoon-go/realnet/peer"
+	"github.com/openvstorage/arakoon-go/realnet/server/admin"
+	"github.com/openvstorage/arakoon-go/realnet/server/native"
+)
+
+// TLS configures encryption for a node. If Paths contains a certificate, the messaging port uses
+// mutual TLS. The remaining fields control the other ports.
+type TLS struct {
+	Paths    certs.Paths
+	Protocol certs.Protocol // versions below TLS 1.2 apply only to the client port
+
+	// Service requires TLS on the client port and the etcd port. ValidateService also requires
+	// clients to present a certificate, or on the etcd port to log in with a password.
+	Service, ValidateService bool
+	// Admin requires TLS on the admin port, which otherwise accepts both TLS and plaintext.
+	// ValidateAdmin also requires TLS clients to present a certificate.
+	Admin, ValidateAdmin bool
+	// Optional makes all ports accept plaintext as well, and makes the node fall back to plaintext
+	// if a TLS connection to a peer fails.
+	Optional bool
+
+	// ServicePaths, if it has a certificate, replaces Paths on all ports except the messaging port. These ports
+	// then follow etcd's rules: the certificate need not name the node, and ValidateService refuses a client
+	// without a certificate even if the client has a password.
+	ServicePaths certs.Paths
+	// Metrics makes the metrics listeners use TLS like the etcd port.
+	Metrics bool
+}
+
+// separate reports whether clients and peers see different certificates.
+func (t *TLS) separate() bool { return t.ServicePaths.Cert != "" }
+
+func (t *TLS) hasCertificate() bool { return t.Paths.Cert != "" || t.separate() }
+
+// ErrCertificate is wrapped by the error that Start returns if the certificate, key or CA file
+// cannot be loaded.
+var ErrCertificate = errors.New("cannot load the TLS files")
+
+// tlsPorts returns the maximum number of ports on this node that can use TLS. The client and etcd
+// ports count as one. They share their handshake slots with the admin port, which adds its own to them.
+func (c *Config) tlsPorts() int {
+	if !c.TLS.hasCertificate() {
+		return 0
+	}
+	return 3
+}
+
+// protection holds a node's TLS state and produces its security warnings.
+type protection struct {
+	cfg     *Config
+	files   *certs.Files // of the messaging port, or nil if that port uses plaintext
+	service *certs.Files // of the other ports, or nil if TLS is disabled
+	ports   map[string]*tlslistener.Port
+
+	certificate atomic.Pointer[certificateState] // nil if TLS is disabled
+	members     atomic.Pointer[core.Membership]
+	policy      *auth.Policy // the argument of the last notePolicy, accessed only by the event loop
+}
+
+// certificateState is the result of the most recent inspection of the certificate files. It is
+// cached because computing it involves verifying signatures.
+type certificateState struct {
+	clusterinfo.Certificate
+	problems []string
+}
+
+// openProtection loads the node's certificate, if one is configured.
+func openProtection(cfg *Config) (*protection, error) {
+	p := &protection{cfg: cfg, ports: map[string]*tlslistener.Port{}}
+	if !cfg.TLS.hasCertificate() {
+		return p, nil
+	}
+	var err error
+	if cfg.TLS.Paths.Cert != "" {
+		p.files, err = certs.Open(cfg.TLS.Paths, cfg.Name)
+		p.service = p.files
+	}
+	if err == nil && cfg.TLS.separate() {
+		p.service, err = certs.Open(cfg.TLS.ServicePaths, "")
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrCertificate, err)
+	}
+	p.inspectFiles()
+	return p, nil
+}
+
+// wrap replaces the listeners of the TLS-enabled ports with TLS listeners. clients holds the
+// connection slots of the client ports, and policy returns the current users.
+func (p *protection) wrap(ls *listeners, clients *guard.Slots, gate *guard.Gate, policy func() *auth.Policy) {
+	if p.service == nil {
+		return
+	}
+	t := &p.cfg.TLS
+	cpu := tlslistener.NewCPUSemaphore()
+	wrap := func(sockets []net.Listener, c tlslistener.Config) {
+		c.Node = p.cfg.Name
+		c.Files = cmp.Or(c.Files, p.service)
+		c.IsNode = p.isNode
+		c.CPU = cpu
+		c.Trusts = gate.Knows
+		c.Limits = p.cfg.Limits
+		c.Log = p.cfg.Log
+		c.Revoked = func(conn *tlslistener.Conn) error { return p.checkRevoked(c.Name, conn, policy()) }
+		c.Optional = t.Optional && !c.AllowPlaintext
+		p.ports[c.Name] = tlslistener.New(c)
+		for i, l := range sockets {
+			sockets[i] = p.ports[c.Name].Listen(l)
+		}
+	}
+	if p.files != nil {
+		wrap(ls.peer, tlslistener.Config{Name: "messaging", Files: p.files, Protocol: t.Protocol.Modern(), Mutual: true,
+			Refusal: peer.TLSRefusal()})
+	}
+	handshakes := guard.NewBorrowingSlots("client, TLS handshakes", 2*p.cfg.Limits.Handshakes, clients, p.cfg.Log)
+	handshakes.Trusts = gate.Knows
+	wrap(ls.admin, tlslistener.Config{Name: "admin", Slots: handshakes, Protocol: t.Protocol.Modern(), Mutual: t.ValidateAdmin,
+		AllowPlaintext: !t.Admin, Refusal: admin.TLSRefusal()})
+	if t.Metrics {
+		wrap(ls.metrics, tlslistener.Config{Name: "metrics", Slots: handshakes, Protocol: t.Protocol.Modern(),
+			Mutual: t.ValidateService, Refusal: admin.TLSRefusal()})
+	}
+	if t.Service {
+		wrap(ls.client, tlslistener.Config{Name: "client", Slots: handshakes, Protocol: t.Protocol, Mutual: t.ValidateService, Refusal: native.TLSRefusal()})
+	}
+	if t.Service && len(ls.etcd) > 0 {
+		wrap(ls.etcd, tlslistener.Config{Name: "etcd", Slots: handshakes, Protocol: t.Protocol.Modern(), Mutual: t.ValidateService,
+			AllowNoCertificate: !t.separate(),
+			Refusal:            admin.TLSRefusal(), OtherRefusals: map[byte][]byte{native.FirstByte: native.TLSRefusal()},
+			NextProtocols: []string{"h2", "http/1.1"}}) // in this order, because a proxy that offers both may carry gRPC
+	}
+}
+
+// isNode reports whether a certificate with the given name and both key usages belongs to a node. Arakoon's CA
+// gives both usages only to nodes. The CAs of etcd clusters often give them to clients too, so the name decides.
+func (p *protection) isNode(name string) bool {
+	if !p.cfg.TLS.separate() {
+		return true
+	}
+	members := p.members.Load()
+	return p.files != nil && (p.cfg.Nodes.Find(name) != nil || members.Find(name) != nil || members.WasRemoved(name))
+}
+
+// setMembers records a new membership, and closes the connections of the nodes that it has removed.
+func (p *protection) setMembers(m core.Membership) {
+	p.members.Store(&m)
+	p.closeRevoked()
+}
+
+// notePolicy closes the connections whose certificates a new policy has revoked.
+func (p *protection) notePolicy(policy *auth.Policy) {
+	if policy != p.policy && !policy.SamePins(p.policy) {
+		p.closeRevoked()
+	}
+	p.policy = policy
+}
+
+func (p *protection) closeRevoked() {
+	for _, port := range p.ports { // order does not matter
+		port.CloseRevoked()
+	}
+}
+
+// checkRevoked returns an error if the named port must refuse the valid certificate of a connection.
+func (p *protection) checkRevoked(port string, conn *tlslistener.Conn, policy *auth.Policy) error {
+	id := &conn.Identity
+	members := p.members.Load()
+	switch {
+	case id.Node && (id.Name == p.cfg.Name || members.Find(id.Name) != nil):
+		// Removing a user with the name of a member must not cut that member off. A removed node still
+		// accepts its own certificate, with which an operator on its machine inspects it.
+		return nil
+	case id.Node && port != "messaging" && members.WasRemoved(id.Name):
+		// While a cluster has no users, this certificate would give access to all keys. On the messaging
+		// port, package core decides about each message.
+		return &certs.Error{Reason: certs.NodeRemoved, Detail: "issued to " + id.Name}
+	case policy.Revokes(id.Name, conn.Certificate):
+		return &certs.Error{Reason: certs.Revoked, Detail: "issued to " + id.Name}
+	default:
+		return nil
+	}
+}
+
+// authorities returns the fingerprints of the names of the trusted CAs.
+func (p *protection) authorities() (names command.Fingerprints) {
+	if p.service == nil {
+		return ""
+	}
+	b, _ := p.service.Last()
+	for _, ca := range b.Authorities {
+		names += command.FingerprintsOf(ca.RawSubject)
+	}
+	return names
+}
+
+// peerDialer returns the dialer for connections to the messaging ports of other nodes.
+func (p *protection) peerDialer() certs.Dialer {
+	d := certs.Dialer{Connect: p.cfg.Environment.Dial}
+	if p.files != nil {
+		d.TLS = p.files.ClientConfig(p.cfg.TLS.Protocol.Modern(), false)
+		d.Optional = p.cfg.TLS.Optional
+	}
+	return d
+}
+
+// clientDialer returns the dialer for connections to the client ports of other nodes.
+func (p *protection) clientDialer() certs.Dialer {
+	if !p.cfg.TLS.Service {
+		return certs.Dialer{Connect: p.cfg.Environment.Dial}
+	}
+	d := p.peerDialer()
+	if p.cfg.TLS.separate() {
+		var hosts []string
+		for _, n := range p.cfg.Nodes {
+			hosts = append(hosts, n.IPs...)
+		}
+		d.TLS = cmp.Or(p.files, p.service).HostConfig(p.cfg.TLS.Protocol.Modern(), hosts)
+	}
+	return d
+}
+
+// ClientConfig returns the configuration of a client that runs on this node. It knows all nodes of c,
+// dials through c.Environment, and presents the node's certificate.
+func (c *Config) ClientConfig() (client.Config, error) {
+	p, err := openProtection(c)
+	if err != nil {
+		return client.Config{}, err
+	}
+	d := p.clientDialer()
+	cfg := client.Config{Cluster: c.ClusterID, TLS: d.TLS, TLSOptional: d.Optional, Dial: d.Connect}
+	for _, n := range c.Nodes {
+		cfg.Nodes = append(cfg.Nodes, client.Node{Name: n.Name, Addresses: n.Addresses(n.ClientPort)})
+	}
+	return cfg, nil
+}
+
+// adminRules returns the rules that determine which admin port requests require a client
+// certificate while the cluster has no users.
+func (p *protection) adminRules() admin.Rules {
+	t := &p.cfg.TLS
+	encrypted := t.Admin && !t.Optional
+	// Without a CA for clients, nobody can have an identity until there are users, whose roles then apply.
+	hasClientCA := !t.separate() || t.ServicePaths.CA != ""
+	return admin.Rules{Encrypted: encrypted, PagesNeedIdentity: encrypted && t.ValidateService,
+		AdminNeedsIdentity: (t.Admin || t.Service) && !t.Optional && hasClientCA,
+		KeysNeedIdentity:   t.ValidateService && !t.Optional}
+}
+
+// inspectFiles reloads the TLS files if they have changed and records any problems with the
+// certificates. The status describes the certificate that expires first.
+func (p *protection) inspectFiles() {
+	t := &p.cfg.TLS
+	st := p.inspect(p.service, cmp.Or(t.ServicePaths, t.Paths))
+	if p.files != nil && t.separate() {
+		peer := p.inspect(p.files, t.Paths)
+		st.problems = append(st.problems, peer.problems...)
+		if peer.Expires.Before(st.Expires) {
+			st.Certificate = peer.Certificate
+		}
+	}
+	p.certificate.Store(st)
+}
+
+func (p *protection) inspect(files *certs.Files, paths certs.Paths) *certificateState {
+	files.Current()
+	b, ignored := files.Last()
+	st := &certificateState{Certificate: clusterinfo.Certificate{Expires: b.Expires(), Issuer: b.Certificate.Leaf.Issuer.CommonName}}
+	for _, ca := range b.Authorities {
+		st.Trusts = append(st.Trusts, ca.Subject.CommonName)
+	}
+	st.DaysLeft = certs.DaysLeft(st.Expires)
+	if err := b.Check(p.cfg.Name); err != nil && files == p.files {
+		st.problems = append(st.problems, fmt.Sprintf("other nodes and clients will refuse this node's certificate: %v", err))
+	} else if st.DaysLeft <= certs.WarnDays {
+		st.problems = append(st.problems, fmt.Sprintf("the certificate expires in %d days, on %s. Next: arakoon tls renew", st.DaysLeft, st.Expires.Format(time.DateOnly)))
+	}
+	if n := p.cfg.Nodes.Find(p.cfg.Name); n != nil && p.cfg.TLS.Service && files == p.service {
+		if err := certs.CheckHosts(b.Certificate.Leaf, n.VerifiedHosts); err != nil {
+			st.problems = append(st.problems, err.Error())
+		}
+	}
+	if ignored != nil {
+		st.problems = append(st.problems, fmt.Sprintf("the TLS files have changed but cannot be used, so the previous ones stay in use: %v", ignored))
+	}
+	if err := paths.CheckKeyMode(); err != nil {
+		st.problems = append(st.problems, err.Error())
+	}
+	return st
+}
+
+// These warnings describe the ways in which a node can be unprotected.
+const (
+	warnPlaintext          = "TLS is disabled: anyone with network access can read all traffic, connect without authentication, and impersonate a node. Next: arakoon tls init, then restart the nodes"
+	warnPlaintextClients   = "clients use plaintext: anyone with access to the client port can read its traffic and connect without authentication. Next: tls_service = true"
+	warnPlaintextPeers     = "peers use plaintext: anyone with access to the peer URLs can read all data and impersonate a node. Next: use https for the peer URLs"
+	warnTLSOptional        = "tls_optional is on: plaintext connections are accepted, even from nodes. Next, once no plaintext connections remain: remove that option"
+	warnPlaintextPasswords = "passwords are accepted without TLS: anyone who can observe the network can read them, and the tokens that replace them. Next: enable TLS, then set new passwords"
+	warnNoUsers            = "the cluster has no users: anyone who connects can read, write and administer it. Next: connect with a client certificate and run arakoon user add NAME, with the name in that certificate"
+	warnNoUsersWithTLS     = "the cluster has no users: anyone with a certificate can read, write and administer it. Next: arakoon user add NAME, with the name in your own certificate"
+)
+
+// unencrypted returns a warning if the node allows plaintext client or peer traffic, and ""
+// otherwise.
+func (p *protection) unencrypted() string {
+	switch t := &p.cfg.TLS; {
+	case p.service == nil:
+		return warnPlaintext
+	case p.files == nil:
+		return warnPlaintextPeers
+	case t.Optional:
+		return warnTLSOptional
+	case !t.Service:
+		return warnPlaintextClients
+	}
+	return ""
+}
+
+// exposesPasswords reports whether clients can send a valid password without TLS.
+func (p *protection) exposesPasswords(policy *auth.Policy) bool {
+	return (!p.cfg.TLS.Service || p.cfg.TLS.Optional) && policy.HasPasswords()
+}
+
+// withoutUsers returns the warning for a cluster that has no users.
+func (p *protection) withoutUsers() string {
+	if t := &p.cfg.TLS; t.ValidateService && !t.Optional {
+		return warnNoUsersWithTLS
+	}
+	return warnNoUsers
+}
+
+// describe returns the security status reported to clients and operators. pending is Server.PolicyPending.
+func (p *protection) describe(policy *auth.Policy, pending bool) clusterinfo.Protection {
+	open := policy.Open()
+	d := clusterinfo.Protection{HasUsers: !open, Open: []string{}, Warnings: []string{}, ClearText: []string{}}
+	if text := p.unencrypted(); text != "" {
+		d.Open = append(d.Open, text)
+	}
+	if p.exposesPasswords(policy) {
+		d.Open = append(d.Open, warnPlaintextPasswords)
+	}
+	if open && p.service != nil && !pending {
+		d.Open = append(d.Open, p.withoutUsers())
+	}
+	if st := p.certificate.Load(); st != nil {
+		d.Certificate = &st.Certificate
+		d.Warnings = append(d.Warnings, st.problems...)
+	}
+	for _, name := range []string{"client", "messaging", "admin", "etcd"} {
+		port := p.ports[name]
+		if port != nil {
+			d.UsedCertificates = append(d.UsedCertificates, port.UsedCertificates()...)
+		}
+		if port != nil && p.cfg.TLS.Optional && (name != "admin" || p.cfg.TLS.Admin) {
+			d.ClearText = appendPlaintextUse(d.ClearText, name, port.Stats())
+		}
+	}
+	return d
+}
+
+// plaintextReportPeriod is how long a plaintext connection is reported after it was accepted, even
+// if it has since been closed.
+const plaintextReportPeriod = 3 * time.Second
+
+// appendPlaintextUse appends a message to list if the port has open or recent plaintext
+// connections.
+func appendPlaintextUse(list []string, port string, st tlslistener.Stats) []string {
+	if st.PlaintextOpen == 0 && (st.LastPlaintext == nil || time.Since(st.LastPlaintext.Time) > plaintextReportPeriod) {
+		return list
+	}
+	return append(list, fmt.Sprintf("the %s port is receiving plaintext connections: %d are open, the last came from %s", port, st.PlaintextOpen, st.LastPlaintext.Address))
+}
