@@ -66,12 +66,10 @@ type Config struct {
 	Trace func(core.Event)
 }
 
-// These are the default values of the Config fields. Open does not apply DefaultRetentionBytes, so
-// the host must set Config.Retention itself.
+// These are the default values of the Config fields.
 const (
 	DefaultTLogMaxSize      = tlog.DefaultTLogMaxSize
 	DefaultCheckpointPeriod = 30 * time.Second
-	DefaultRetentionBytes   = 1 << 30
 )
 
 // Limits bounds the queues of a Replica. A request that would exceed the Updates, Bytes or Reads

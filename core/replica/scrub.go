@@ -13,9 +13,6 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// DefaultScrubPeriod is the recommended value of Config.ScrubPeriod. Open does not apply it.
-const DefaultScrubPeriod = 24 * time.Hour
-
 const (
 	// scrubStepBytes is the approximate amount of data that one job verifies.
 	scrubStepBytes = 1 << 20

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/servertest"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
@@ -26,12 +27,10 @@ func startNode() (address string, stop func()) {
 		log.Fatal(err)
 	}
 	srv, err := servertest.Start(server.Config{
-		ClusterID:  "ricky",
-		Name:       "arakoon_0",
-		Nodes:      peer.Nodes{{Name: "arakoon_0", IPs: []string{"127.0.0.1"}}},
-		Home:       home,
-		StoreCache: 8 << 20,
-		Limits:     guard.Limits{HandshakeMS: int(nettest.Timeout.Milliseconds())},
+		ClusterID: "ricky", Name: "arakoon_0",
+		Nodes: peer.Nodes{{Name: "arakoon_0", IPs: []string{"127.0.0.1"}}}, Home: home,
+		Limits:       guard.Limits{HandshakeMS: int(nettest.Timeout.Milliseconds())},
+		NodeSettings: config.NodeSettings{StoreCache: 8 << 20},
 	})
 	if err != nil {
 		log.Fatal(err)

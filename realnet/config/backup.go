@@ -2,15 +2,8 @@ package config
 
 import (
 	"path/filepath"
-	"time"
 
 	"github.com/openvstorage/arakoon-go/realnet/internal/destination"
-)
-
-// Defaults of the options backup_interval and backup_retention.
-const (
-	DefaultBackupInterval  = 24 * time.Hour
-	DefaultBackupRetention = 7 * 24 * time.Hour
 )
 
 // backupDestination reads backup_destination, which clients also need. The messages do not quote
@@ -37,8 +30,11 @@ func (l *loader) backupDestination(cfg *Config, global *Section) destination.Des
 // backup reads the options of continuous backup. The directories of the nodes must have been read.
 func (l *loader) backup(cfg *Config, global *Section) {
 	d := l.backupDestination(cfg, global)
-	cfg.BackupInterval = l.backupDuration(cfg, global, "backup_interval", DefaultBackupInterval)
-	cfg.BackupRetention = l.backupDuration(cfg, global, "backup_retention", DefaultBackupRetention)
+	for _, key := range []string{"backup_interval", "backup_retention"} {
+		if e, set := global.Lookup(key); set && cfg.BackupDestination == "" {
+			l.warn(e.Line, "%s has no effect, because backup_destination is not set: no backups are taken", key)
+		}
+	}
 	if d.Directory == "" {
 		return
 	}
@@ -50,15 +46,4 @@ func (l *loader) backup(cfg *Config, global *Section) {
 			}
 		}
 	}
-}
-
-func (l *loader) backupDuration(cfg *Config, global *Section, key string, dflt time.Duration) time.Duration {
-	e, set := global.Lookup(key)
-	if !set {
-		return dflt
-	}
-	if cfg.BackupDestination == "" {
-		l.warn(e.Line, "%s has no effect, because backup_destination is not set: no backups are taken", key)
-	}
-	return l.duration(global, key, time.Second, maxHistoryAge)
 }

@@ -18,6 +18,7 @@ func TestBackupOptionsHaveDefaults(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, warnings)
 	require.Equal(t, url, cfg.BackupDestination)
+	SetDefaults(&cfg.Settings, new(NodeSettings))
 	require.Equal(t, 24*time.Hour, cfg.BackupInterval)
 	require.Equal(t, 7*24*time.Hour, cfg.BackupRetention)
 

@@ -3,9 +3,7 @@ package config
 import (
 	"log/slog"
 	"slices"
-	"time"
 
-	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/realnet/address"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 )
@@ -15,22 +13,8 @@ import (
 type Config struct {
 	File      string
 	ClusterID string
-	// ClusterIncarnation restricts the nodes to one cluster. It is the random ID that was generated
-	// when that cluster was bootstrapped. If it is empty, the nodes may join any cluster with the
-	// same cluster_id or bootstrap a new one.
-	ClusterIncarnation string
-	// ExplicitBootstrap prevents empty nodes from bootstrapping a cluster without an operator's
-	// permission.
-	ExplicitBootstrap bool
-	// InitialAdmin is the user that the master adds if the cluster has no users, or empty.
-	InitialAdmin   string
-	LeasePeriod    time.Duration
-	LeaseReads     bool
-	DiskTimeout    time.Duration // 0 for the default
-	TLogMaxEntries int           // maximum entries per log segment, or 0 for no limit
-	TLogMaxSize    int64         // maximum bytes per log segment, or 0 for the default
-	Nodes          []Node        // nodes in the order of the cluster option, followed by any other learners
-	MaxValueBytes  int           // values of this length or more are refused (0 for the default)
+	Settings
+	Nodes []Node // nodes in the order of the cluster option, followed by any other learners
 
 	// ClientHosts lists further host names and addresses under which clients reach the cluster.
 	ClientHosts []string
@@ -41,43 +25,6 @@ type Config struct {
 	// Endpoints holds the host:port addresses of nodes whose names a client does not know. Like
 	// Token, it is not read from the configuration file.
 	Endpoints []string
-
-	Rule      core.Rule // quorum rule for committing updates
-	Master    string    // if not empty, the only node that may become master
-	Preferred []string  // nodes that take over as master whenever they can
-	// StableFor is how long a preferred node must have been caught up before it takes over as
-	// master. Zero selects the server's default.
-	StableFor time.Duration
-	ReadOnly  bool // refuse updates, and serve all reads from each node's local state
-
-	// Limits on a request to the etcd port. Zero selects the server's default.
-	EtcdMaxTxnOps       int
-	EtcdMaxRequestBytes int
-	// EtcdTokenTTL is the time without use after which the token of a login expires.
-	EtcdTokenTTL time.Duration
-
-	// Thresholds that trigger a checkpoint. Zero selects the server's default.
-	CheckpointEntries int
-	CheckpointBytes   int64
-	CheckpointPeriod  time.Duration
-
-	RetentionBytes   int64 // bytes of log to keep before the checkpoint, or -1 for the default
-	RetentionEntries uint64
-
-	EnableEtcd bool // the master enables the etcd key space
-
-	// Limits on the history kept in the MVCC store. Zero selects the server's default, and -1
-	// disables the limit.
-	HistoryAge time.Duration
-	// ScrubPeriod is 0 for the default, and negative if the scrub is disabled.
-	ScrubPeriod  time.Duration
-	HistoryBytes int64
-
-	// BackupDestination is the absolute directory or s3:// URL of the archive. It contains no
-	// credentials, and is empty if continuous backup is disabled.
-	BackupDestination string
-	BackupInterval    time.Duration // time between full backups
-	BackupRetention   time.Duration // time for which a point remains restorable
 }
 
 // Node holds the settings from one node's section of the configuration file.
@@ -91,27 +38,22 @@ type Node struct {
 	EtcdPort        int      // 0 if the etcd port is disabled
 	EtcdURLs        []string // URLs for the etcd member list, or nil to derive them from IPs
 	Listen          address.Listen
-	EtcdProgress    time.Duration // interval between watch progress notifications, or 0 for the default
 	Home            string
-	TLogDir         string  // directory of the transaction log, defaults to Home
-	TLXDir          string  // directory of compressed log segments, defaults to TLogDir
-	HeadDir         string  // directory of head.db, defaults to TLXDir
-	HeadThrottling  float64 // ratio of pause time to work time while writing head.db
-	LogDir          string  // directory of the node's log file, defaults to Home
+	TLogDir         string // directory of the transaction log, defaults to Home
+	TLXDir          string // directory of compressed log segments, defaults to TLogDir
+	HeadDir         string // directory of head.db, defaults to TLXDir
+	LogDir          string // directory of the node's log file, defaults to Home
 	LogSinks        []Sink
 	LogLevel        slog.Level
 	LogLevels       map[string]slog.Level // per-component overrides of LogLevel
 	CrashLogs       []string              // crash log paths without the .debug.TIME suffix, at least one
-	Reporting       time.Duration         // interval at which statistics are logged
 	TLSCert, TLSKey string                // empty if the node does not use TLS
 	ServiceTLS      certs.Paths           // see server.TLS.ServicePaths; set only by etcd's flags
 	Learner         bool
 	Witness         bool
 	Datacentre      string
-	MaxConnections  int   // limit on client connections, or 0 for the default
-	StoreCache      int64 // page cache size in bytes, or 0 for the default
-	NoCompression   bool  // disables compression of log segments
-	Line            int   // line number of the section header
+	Line            int // line number of the section header
+	NodeSettings
 }
 
 // A Sink is a destination for log output, either a file or the console.

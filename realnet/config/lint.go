@@ -150,16 +150,12 @@ func (l *loader) checkValues(cfg *Config) {
 func (l *loader) checkValue(o *Option, e Entry) {
 	var err error
 	switch o.Type {
-	case TypeInt:
-		_, _, err = parseInt(e.Value)
+	case TypeInt, TypeSize, TypeDuration:
+		_, _, err = o.parseNumber(e.Value)
 	case TypeFloat:
 		_, _, err = parseFloat(e.Value)
 	case TypeBool:
 		_, _, err = parseBool(e.Value)
-	case TypeSize:
-		_, err = parseSize(e.Value)
-	case TypeDuration:
-		_, err = parseDuration(e.Value)
 	case TypeString, TypeList:
 	}
 	if err != nil {

@@ -159,76 +159,75 @@ func (l *loader) list(s *Section, key string) []string {
 	return list
 }
 
-// int returns the value of an integer option, which must be between low and high inclusive. It
-// returns 0 if the option is absent.
-func (l *loader) int(s *Section, key string, low, high int64) int64 {
-	e, ok := s.Lookup(key)
-	if !ok {
-		return 0
+// readFields stores the options of a section in the fields that their rows name. It leaves the fields of
+// absent options unchanged.
+func (l *loader) readFields(kind SectionKind, s *Section, c *Settings, n *NodeSettings) {
+	for _, o := range optionsOf(c, n) {
+		_, present := s.Lookup(o.Key)
+		if !present || o.Section != kind || o.field == nil || l.client && !o.forClients {
+			continue
+		}
+		switch o.Type {
+		case TypeInt, TypeSize, TypeDuration:
+			o.setNumber(l.number(s, o.Key))
+		case TypeFloat:
+			o.set(l.float(s, o.Key))
+		case TypeBool:
+			o.set(l.bool(s, o.Key))
+		case TypeString:
+			o.set(l.string(s, o.Key))
+		case TypeList:
+			o.set(l.list(s, o.Key))
+		}
 	}
-	n, rest, err := parseInt(e.Value)
-	if err != nil {
-		l.fail(e.Line, ExitSyntax, fmt.Sprintf("%s = %.40s: %v", key, e.Value, err), "write a number")
-		return 0
-	}
-	if n < low || n > high {
-		l.fail(e.Line, ExitConfig, fmt.Sprintf("%s = %d: must be between %d and %d", key, n, low, high), "correct the number")
-		return 0
-	}
-	if rest != "" && rest[0] != ' ' && rest[0] != '\t' {
-		l.warn(e.Line, "%s = %d: %.20q after the number is ignored", key, n, rest)
-	}
-	return n
 }
 
-// size returns the value of a size option, which must be between low and high bytes inclusive. It
-// returns dflt if the option is absent.
-func (l *loader) size(s *Section, key string, low, high, dflt int64) int64 {
-	e, ok := s.Lookup(key)
-	if !ok {
-		return dflt
-	}
-	n, err := parseSize(e.Value)
-	if err != nil {
-		l.fail(e.Line, ExitSyntax, fmt.Sprintf("%s = %.40s: %v", key, e.Value, err), "correct the size, for example 512 MiB")
-		return dflt
-	}
-	if n < low || n > high {
-		l.fail(e.Line, ExitConfig, fmt.Sprintf("%s = %.40s: must be between %d and %d bytes", key, e.Value, low, high), "correct the size")
-	}
-	return n
+// syntaxAdvice holds the next step after a malformed number of each type.
+var syntaxAdvice = map[Type]string{
+	TypeInt:      "write a number",
+	TypeSize:     "correct the size, for example 512 MiB",
+	TypeDuration: "correct the duration, for example 30s",
 }
 
-// duration returns the value of a duration option, which must be between low and high inclusive. It
-// returns 0 if the option is absent.
-func (l *loader) duration(s *Section, key string, low, high time.Duration) time.Duration {
+// number returns the value of an integer, size or duration option, which must be within the option's
+// range. It returns 0 if the option is absent or invalid.
+func (l *loader) number(s *Section, key string) int64 {
 	e, ok := s.Lookup(key)
 	if !ok {
 		return 0
 	}
-	d, err := parseDuration(e.Value)
-	if err != nil {
-		l.fail(e.Line, ExitSyntax, fmt.Sprintf("%s = %.40s: %v", key, e.Value, err), "correct the duration, for example 30s")
-		return 0
+	o := honouredOption(key)
+	n, rest, err := o.parseNumber(e.Value)
+	switch r := o.Range; {
+	case err != nil:
+		l.fail(e.Line, ExitSyntax, fmt.Sprintf("%s = %.40s: %v", key, e.Value, err), syntaxAdvice[o.Type])
+	case n >= r.Min && n <= r.Max:
+		if rest != "" && rest[0] != ' ' && rest[0] != '\t' {
+			l.warn(e.Line, "%s = %d: %.20q after the number is ignored", key, n, rest)
+		}
+		return n
+	case o.Type == TypeSize:
+		l.fail(e.Line, ExitConfig, fmt.Sprintf("%s = %.40s: must be between %d and %d bytes",
+			key, e.Value, r.Min, r.Max), "correct the size")
+	case o.Type == TypeDuration:
+		l.fail(e.Line, ExitConfig, fmt.Sprintf("%s = %.40s: must be between %v and %v",
+			key, e.Value, time.Duration(r.Min), time.Duration(r.Max)), "correct the duration")
+	default:
+		l.fail(e.Line, ExitConfig, fmt.Sprintf("%s = %d: must be between %d and %d", key, n, r.Min, r.Max),
+			"correct the number")
 	}
-	if d < low || d > high {
-		l.fail(e.Line, ExitConfig, fmt.Sprintf("%s = %.40s: must be between %v and %v", key, e.Value, low, high), "correct the duration")
-	}
-	return d
+	return 0
 }
 
-// factor returns the value of a floating-point option, which must be between 0 and 1000. It returns
-// 0 if the option is absent.
-func (l *loader) factor(s *Section, key string) float64 {
-	e, ok := s.Lookup(key)
-	if !ok {
-		return 0
-	}
+// float returns the value of a floating-point option, which must be present and within the option's range.
+func (l *loader) float(s *Section, key string) float64 {
+	e, _ := s.Lookup(key)
 	f, _, err := parseFloat(e.Value)
 	if err != nil {
 		l.fail(e.Line, ExitSyntax, fmt.Sprintf("%s = %.40s: %v", key, e.Value, err), "write a number")
-	} else if f < 0 || f > 1000 {
-		l.fail(e.Line, ExitConfig, fmt.Sprintf("%s = %v: must be between 0 and 1000", key, f), "correct the number")
+	} else if r := RangeOf(key); f < float64(r.Min) || f > float64(r.Max) {
+		l.fail(e.Line, ExitConfig, fmt.Sprintf("%s = %v: must be between %d and %d", key, f, r.Min, r.Max),
+			"correct the number")
 	}
 	return f
 }

@@ -3,52 +3,9 @@ package config
 import (
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
 )
-
-// Allowed ranges of the store and log options.
-const (
-	minCache      = 1 << 20 // in bytes
-	maxCache      = 1 << 40
-	minCheckpoint = 1 << 10 // in bytes of keys and values
-	maxCheckpoint = 1 << 40
-	maxRetention  = 1 << 50 // in bytes
-	maxHistoryAge = 10 * 365 * 24 * time.Hour
-)
-
-// The highest values of the options etcd_max_txn_ops and etcd_max_request_bytes. They are within the fixed
-// limits of package mvcc.
-const (
-	HighestEtcdTxnOps       = 10 << 10
-	HighestEtcdRequestBytes = 10 << 20
-)
-
-// store reads the [global] options for checkpoints, log retention, the etcd key space and the scrub.
-func (l *loader) store(cfg *Config, global *Section) {
-	cfg.CheckpointEntries = int(l.int(global, "checkpoint_entries", 1, 1<<31-1))
-	cfg.CheckpointBytes = l.size(global, "checkpoint_bytes", minCheckpoint, maxCheckpoint, 0)
-	cfg.CheckpointPeriod = l.duration(global, "checkpoint_period", 10*time.Millisecond, 24*time.Hour)
-	cfg.RetentionBytes = l.size(global, "log_retention", 0, maxRetention, -1)
-	cfg.RetentionEntries = uint64(l.int(global, "log_retention_entries", 0, 1<<62))
-	cfg.EnableEtcd = l.bool(global, "enable_etcd")
-	cfg.EtcdTokenTTL = l.duration(global, "etcd_auth_token_ttl", time.Second, 1_000_000_000*time.Second)
-	cfg.EtcdMaxTxnOps = int(l.int(global, "etcd_max_txn_ops", 1, HighestEtcdTxnOps))
-	cfg.EtcdMaxRequestBytes = int(l.size(global, "etcd_max_request_bytes", 1<<10, HighestEtcdRequestBytes, 0))
-	cfg.HistoryBytes = l.size(global, "history_bytes", 0, maxRetention, 0)
-	cfg.HistoryAge = l.duration(global, "history_age", 0, maxHistoryAge)
-	if _, set := global.Lookup("history_bytes"); set && cfg.HistoryBytes == 0 {
-		cfg.HistoryBytes = -1
-	}
-	if _, set := global.Lookup("history_age"); set && cfg.HistoryAge == 0 {
-		cfg.HistoryAge = -1
-	}
-	cfg.ScrubPeriod = l.duration(global, "scrub_period", 0, maxHistoryAge)
-	if _, set := global.Lookup("scrub_period"); set && cfg.ScrubPeriod == 0 {
-		cfg.ScrubPeriod = -1
-	}
-}
 
 // dirs reads a node's directory options and applies their defaults.
 func (l *loader) dirs(n *Node, s *Section) {
@@ -66,17 +23,8 @@ func (l *loader) dirs(n *Node, s *Section) {
 	n.LogDir = first(n.Home, "log_dir")
 }
 
-// maxConnections is the highest value of the option max_connections.
-const maxConnections = 1 << 20
-
-// nodeStore reads a node's page cache size, connection limit and log compression setting, taking
-// the values in [global] into account.
-func (l *loader) nodeStore(n *Node, s, global *Section) {
-	n.StoreCache = l.size(s, "store_cache", minCache, maxCache, l.size(global, "store_cache", minCache, maxCache, 0))
-	n.MaxConnections = int(l.int(s, "max_connections", 1, maxConnections))
-	if n.MaxConnections == 0 {
-		n.MaxConnections = int(l.int(global, "max_connections", 1, maxConnections))
-	}
+// compression reads the three options that disable the compression of a node's log.
+func (l *loader) compression(n *Node, s, global *Section) {
 	on := true
 	if _, set := global.Lookup("log_compression"); set {
 		on = l.bool(global, "log_compression")
@@ -103,8 +51,6 @@ func (l *loader) roles(cfg *Config, global *Section) {
 	default:
 		cfg.Master = master
 	}
-	cfg.StableFor = l.duration(global, "preferred_stable_for", time.Millisecond, 24*time.Hour)
-	cfg.ReadOnly = l.bool(global, "readonly")
 	if cfg.ReadOnly && (master != "" || len(preferred) > 0) {
 		l.warn(l.line(global, "readonly"), "readonly has no effect together with master or preferred_masters, as in the OCaml Arakoon: updates are NOT refused")
 		cfg.ReadOnly = false

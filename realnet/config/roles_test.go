@@ -30,7 +30,7 @@ func TestStoreAndLogOptions(t *testing.T) {
 	cfg, _, err = load(t, global+"log_compression = false\n"+node("a", 4000)+node("b", 4020))
 	require.NoError(t, err)
 	require.True(t, cfg.Node("a").NoCompression)
-	require.EqualValues(t, -1, cfg.RetentionBytes, "not given: the server's default")
+	require.Zero(t, cfg.RetentionBytes, "not given: the server's default")
 	require.Zero(t, cfg.HistoryAge)
 }
 

@@ -1,7 +1,6 @@
 package config
 
 import (
-	"cmp"
 	"fmt"
 	"log/slog"
 	"path/filepath"
@@ -20,10 +19,7 @@ func (l *loader) serverConfig() (*Config, error) {
 	if l.err != nil {
 		return nil, l.err
 	}
-	cfg.TLogMaxEntries = int(l.int(global, "tlog_max_entries", 1, 1<<31-1))
-	cfg.TLogMaxSize = l.int(global, "tlog_max_size", 1, 1<<40)
 	cfg.MaxValueBytes = l.maxValueBytes(global)
-	l.store(cfg, global)
 	for i := range cfg.Nodes {
 		l.node(&cfg.Nodes[i], global)
 	}
@@ -63,7 +59,7 @@ func (l *loader) clientConfig() (*Config, error) {
 // global reads the cluster's identity and its list of nodes. The nodes are those named by the
 // cluster option, followed by any other sections that set learner = true.
 func (l *loader) global() (*Config, *Section) {
-	cfg := &Config{File: l.file.Name, LeasePeriod: core.DefaultLease}
+	cfg := &Config{File: l.file.Name, Settings: Settings{LeasePeriod: core.DefaultLease}}
 	global := l.file.Section("global")
 	if global == nil {
 		l.fail(0, ExitSyntax, "there is no section [global]", "add it, with cluster and cluster_id")
@@ -78,9 +74,8 @@ func (l *loader) global() (*Config, *Section) {
 		l.fail(l.line(global, "cluster_incarnation"), ExitConfig, fmt.Sprintf("cluster_incarnation = %s: must be 8 lower-case hexadecimal digits", cfg.ClusterIncarnation),
 			"copy the line that arakoon status prints, or remove this line until the cluster has been bootstrapped")
 	}
-	cfg.ExplicitBootstrap = l.bool(global, "explicit_bootstrap")
+	l.readFields(SectionGlobal, global, &cfg.Settings, new(NodeSettings))
 	cfg.ClientHosts = l.clientHosts(global)
-	cfg.LeaseReads = l.bool(global, "lease_reads")
 	names := l.list(global, "cluster")
 	if len(names) == 0 {
 		l.missing(global, "cluster")
@@ -111,18 +106,14 @@ func (l *loader) global() (*Config, *Section) {
 // because every node must be able to apply any update that another node has accepted.
 func (l *loader) maxValueBytes(global *Section) int {
 	const key, builtIn = "__tainted_max_value_size", 8 << 20
-	size := l.int(global, key, 1, 1<<62)
+	size := l.number(global, key)
 	if size > builtIn {
 		l.warn(l.line(global, key), "%s = %d: using %d, because the limit can only be lowered (values in a sequence may be larger)", key, size, builtIn)
 	}
 	return int(min(size, builtIn))
 }
 
-// minDiskTimeout is the lowest disk_timeout with which a node still accepts a master that uses
-// Arakoon's default lease period.
-const minDiskTimeout = core.DefaultLease / core.MaxPeriods
-
-// timing reads the lease period and the disk timeout. If both are set, lease_period_ms overrides
+// timing reads the lease period, and compares it with the disk timeout. lease_period_ms overrides
 // lease_period. The nodes must have been read, because the default period depends on them.
 func (l *loader) timing(cfg *Config, global *Section) {
 	// Clients of etcd expect a failover of about a second. A file of the OCaml Arakoon has no
@@ -137,22 +128,19 @@ func (l *loader) timing(cfg *Config, global *Section) {
 			l.fail(e.Line, ExitConfig, "lease_period = "+e.Value+": must be a whole number of seconds without a unit", "write seconds, or lease_period_ms = … for milliseconds")
 		}
 	}
-	seconds := l.int(global, "lease_period", 1, int64(core.MaxLease/time.Second))
+	seconds := l.number(global, "lease_period")
 	if seconds > 0 {
 		cfg.LeasePeriod = time.Duration(seconds) * time.Second
 	}
 	if seconds >= core.MinLease.Milliseconds() {
 		l.warn(l.line(global, "lease_period"), "lease_period = %d is in seconds, so a failover takes %v: for milliseconds, write lease_period_ms = %[1]d", seconds, cfg.LeasePeriod)
 	}
-	low := core.MinLease.Milliseconds()
-	high := core.MaxLease.Milliseconds()
-	if ms := l.int(global, "lease_period_ms", low, high); ms > 0 {
+	if ms := l.number(global, "lease_period_ms"); ms > 0 {
 		cfg.LeasePeriod = time.Duration(ms) * time.Millisecond
 		if seconds > 0 && seconds*1000 != ms {
 			l.warn(l.line(global, "lease_period"), "lease_period = %d has no effect, because lease_period_ms = %d overrides it", seconds, ms)
 		}
 	}
-	cfg.DiskTimeout = l.duration(global, "disk_timeout", minDiskTimeout, core.MaxLease)
 	if cfg.DiskTimeout != 0 && cfg.DiskTimeout < cfg.LeasePeriod {
 		l.warn(l.line(global, "disk_timeout"), "disk_timeout = %v: using %v, because it cannot be shorter than the lease period", cfg.DiskTimeout, cfg.LeasePeriod)
 	}
@@ -170,9 +158,9 @@ func (l *loader) address(n *Node, s *Section) {
 		}
 	}
 	n.ClientPort = l.port(s, "client_port")
-	n.AdminPort = int(l.int(s, "admin_port", 1, 65535))
+	n.AdminPort = int(l.number(s, "admin_port"))
 	n.AdminIP = l.string(s, "admin_ip")
-	n.EtcdPort = int(l.int(s, "etcd_port", 1, 65535))
+	n.EtcdPort = int(l.number(s, "etcd_port"))
 	n.EtcdURLs = l.etcdURLs(n, s)
 	n.Listen.Admin = l.listen(s, "admin", n.AdminPort)
 	if n.AdminIP == "" && !address.OnlyLoopback(address.Listen{Admin: n.Listen.Admin}.Hosts()) {
@@ -192,7 +180,7 @@ func (l *loader) port(s *Section, key string) int {
 	if _, ok := s.Lookup(key); !ok {
 		l.missing(s, key)
 	}
-	return int(l.int(s, key, 1, 65535))
+	return int(l.number(s, key))
 }
 
 // node reads all options in a node's section.
@@ -207,14 +195,15 @@ func (l *loader) node(n *Node, global *Section) {
 		l.fail(l.line(s, "client_listen"), ExitConfig, "client_listen has no effect, because client_port equals etcd_port",
 			"use etcd_listen for both protocols, or use different ports")
 	}
-	n.EtcdProgress = time.Duration(l.int(s, "etcd_progress_ms", 100, 3_600_000)) * time.Millisecond
 	n.Datacentre = l.string(s, "datacentre")
 	n.Home = l.string(s, "home")
 	if n.Home == "" {
 		l.missing(s, "home")
 	}
 	l.dirs(n, s)
-	l.nodeStore(n, s, global)
+	l.readFields(SectionGlobal, global, new(Settings), &n.NodeSettings)
+	l.readFields(SectionNode, s, new(Settings), &n.NodeSettings)
+	l.compression(n, s, global)
 	n.Witness = l.bool(s, "witness")
 	if l.string(s, "log_level") == "" {
 		l.missing(s, "log_level")
@@ -226,8 +215,6 @@ func (l *loader) node(n *Node, global *Section) {
 	if len(n.CrashLogs) == 0 {
 		n.CrashLogs = []string{filepath.Join(n.LogDir, n.Name)}
 	}
-	n.Reporting = time.Duration(cmp.Or(l.int(s, "reporting", 1, 1<<31-1), 300)) * time.Second
-	n.HeadThrottling = l.factor(s, "head_copy_throttling")
 }
 
 // componentLevels reads the per-component log levels from the section named by log_config.

@@ -21,6 +21,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/certs/authority"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 	"github.com/openvstorage/arakoon-go/realnet/internal/testclock"
@@ -61,13 +62,23 @@ func newCluster(t *testing.T, n int, limits guard.Limits, adjust ...func(*server
 	for i := range n {
 		name := fmt.Sprint("n", i)
 		require.NoError(t, ca.Issue(authority.Subject{Name: name, Node: true}))
-		cfg := server.Config{ClusterID: "ricky", Name: name, Home: t.TempDir(), StoreCache: 8 << 20, Limits: limits,
-			LeasePeriod: nettest.LeasePeriod, Environment: server.Environment{Clock: c.clock.Now},
-			TLogMaxSize: 1 << 20, NoCompression: true, // small segments need less preallocated and reserved space
-			PeerListener: nettest.Listen(t, "127.0.0.1:0"), ClientListener: nettest.Listen(t, "127.0.0.1:0"), EtcdListener: nettest.Listen(t, "127.0.0.1:0"),
-			AdminListener: nettest.Listen(t, "127.0.0.1:0"),
-			TLS:           server.TLS{Paths: certs.Paths{CA: ca.CAPath(), Cert: ca.CertPath(name), Key: ca.KeyPath(name)}, Service: true},
-			Etcd:          c.startPort, EtcdProgressPeriod: 100 * time.Millisecond, EnableEtcd: true}
+		cfg := server.Config{
+			ClusterID: "ricky", Name: name, Home: t.TempDir(), Limits: limits,
+			Environment:    server.Environment{Clock: c.clock.Now},
+			PeerListener:   nettest.Listen(t, "127.0.0.1:0"),
+			ClientListener: nettest.Listen(t, "127.0.0.1:0"),
+			EtcdListener:   nettest.Listen(t, "127.0.0.1:0"), AdminListener: nettest.Listen(t, "127.0.0.1:0"),
+			TLS:  server.TLS{Paths: certs.Paths{CA: ca.CAPath(), Cert: ca.CertPath(name), Key: ca.KeyPath(name)}, Service: true},
+			Etcd: c.startPort,
+			Settings: config.Settings{
+				LeasePeriod: nettest.LeasePeriod, TLogMaxSize: 1 << 20, EnableEtcd: true,
+				RetentionBytes: config.Off,
+			},
+			NodeSettings: config.NodeSettings{
+				StoreCache: 8 << 20, NoCompression: true, // small segments need less preallocated and reserved space
+				EtcdProgress: 100 * time.Millisecond,
+			},
+		}
 		node := peer.Node{Name: name, IPs: []string{"127.0.0.1"}, MessagingPort: nettest.PortOf(cfg.PeerListener),
 			ClientPort: nettest.PortOf(cfg.ClientListener), EtcdPort: nettest.PortOf(cfg.EtcdListener)}
 		c.nodes, configs = append(c.nodes, node), append(configs, cfg)

@@ -102,7 +102,7 @@ func (s *Server) clientError(method string, err error) error {
 	switch {
 	case err == nil:
 		return nil
-	case s.cfg.MasterEnables && errors.Is(err, errFeatureOff):
+	case s.cfg.EnableEtcd && errors.Is(err, errFeatureOff):
 		return errEnabling
 	case status.Code(err) == codes.Unimplemented && !strings.HasPrefix(status.Convert(err).Message(), "arakoon: "):
 		return unsupported(method)

@@ -62,7 +62,7 @@ func TestKeepAlive_WaitingRequestsShareARoundTripWithinTheClientsShare(t *testin
 	defer account.Close()
 	ctx := context.WithValue(c.ctx, callerKey{}, &caller{account: account, user: "root"})
 	cfg := port.cfg
-	cfg.MasterEnables = false
+	cfg.EnableEtcd = false
 	serves := func(batch int) {
 		waiting := make(chan int64, maxKeepAliveBatch)
 		want := []int64{1}

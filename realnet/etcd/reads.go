@@ -31,7 +31,7 @@ func (s *Server) view(ctx context.Context, serializable bool) (*kvstore.View, er
 // key space. It returns at once if the master does not do so. Clients that start together with a new
 // cluster would otherwise get errFeatureOff, which they do not retry.
 func (s *Server) awaitKeySpace(ctx context.Context) error {
-	if !s.cfg.MasterEnables || s.enabled.Load() {
+	if !s.cfg.EnableEtcd || s.enabled.Load() {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.callTimeout())

@@ -1,7 +1,6 @@
 package etcd
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -116,7 +115,7 @@ func (ws *watchStream) admit(w *watcher, r *pb.WatchCreateRequest, view *kvstore
 	}
 	ws.watchers[w.id] = w
 	if w.progress && ws.progressTicker == nil {
-		ws.progressTicker = time.NewTicker(cmp.Or(ws.server.cfg.ProgressPeriod, defaultProgressPeriod))
+		ws.progressTicker = time.NewTicker(ws.server.cfg.EtcdProgress)
 	}
 	return ""
 }

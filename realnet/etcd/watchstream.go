@@ -17,8 +17,6 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/internal/watchers"
 )
 
-const defaultProgressPeriod = 5 * time.Second
-
 var errStalledWatch = status.Error(codes.Unavailable, "arakoon: the watch stream was ended: the client did not read its responses while others waited for memory")
 
 // watchStream holds the watchers of one Watch call. A single goroutine reads their events and sends

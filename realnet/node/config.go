@@ -121,9 +121,11 @@ func (c *Config) fromFile() (server.Config, error) {
 
 func (c *Config) fromFields(releases *[]func()) (server.Config, error) {
 	rc := server.Config{
-		ClusterID: cmp.Or(c.Cluster, "arakoon"), Home: c.Dir, EnableEtcd: c.Etcd != nil,
-		LeasePeriod: cmp.Or(c.LeasePeriod, core.FastLease), StoreCache: cmp.Or(c.CacheBytes, defaultCacheBytes),
-		TLogMaxSize: segmentBytes, RetentionBytes: -1, // a negative retention selects the default
+		ClusterID: cmp.Or(c.Cluster, "arakoon"), Home: c.Dir,
+		Settings: config.Settings{
+			EnableEtcd: c.Etcd != nil, LeasePeriod: cmp.Or(c.LeasePeriod, core.FastLease), TLogMaxSize: segmentBytes,
+		},
+		NodeSettings: config.NodeSettings{StoreCache: cmp.Or(c.CacheBytes, defaultCacheBytes), Reporting: config.Off},
 	}
 	if rc.LeasePeriod < core.MinLease || rc.LeasePeriod > core.MaxLease {
 		return rc, fmt.Errorf("node: Config.LeasePeriod is %v, but must be between %v and %v",

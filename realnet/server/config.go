@@ -7,16 +7,14 @@ import (
 	"net"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
-	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
-	"github.com/openvstorage/arakoon-go/realnet/internal/etcdlimits"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 	"github.com/openvstorage/arakoon-go/realnet/peer/handshake"
 	"github.com/openvstorage/arakoon-go/realnet/server/admin"
@@ -30,16 +28,10 @@ type Config struct {
 	Nodes   peer.Nodes
 	Name    string // name of this node, which must be listed in Nodes
 	Release string // release version of the binary, reported in metrics
-	// ClusterIncarnation restricts this node to one cluster. It is the random ID that was generated
-	// when that cluster was bootstrapped, as shown in the status. If it is empty, the node may join
-	// any cluster or bootstrap a new one.
-	ClusterIncarnation string
-	// ExplicitBootstrap lets this node bootstrap a cluster only if its log directory contains the
-	// file replica.NewClusterMarker, or after a call to Server.AllowBootstrap.
-	ExplicitBootstrap bool
-	// InitialAdmin, if not empty, is the user that the master adds before any client's update if the
-	// cluster has no users. It requires TLS with client certificates.
-	InitialAdmin string
+
+	// These structs hold the options of a configuration file. Zero fields select the defaults.
+	config.Settings
+	config.NodeSettings
 
 	// Home is the node's data directory. TLogDir is the log directory, either absolute or relative
 	// to Home, and defaults to Home.
@@ -54,10 +46,8 @@ type Config struct {
 	StoreDir  string
 	StoreFile string
 	// HeadDir is the directory of head.db, the copy of the store that a log collapse writes. It is
-	// either absolute or relative to Home. If it is empty, no copy is written. HeadThrottling is
-	// the ratio of pause time to write time while the copy is being written.
-	HeadDir        string
-	HeadThrottling float64
+	// either absolute or relative to Home. If it is empty, no copy is written.
+	HeadDir string
 	// Disk holds the log and the store file. If it is nil, the operating system's file system is
 	// used with the directories configured above.
 	Disk disk.Disk
@@ -65,73 +55,14 @@ type Config struct {
 	// system.
 	Environment Environment
 
-	StoreCache int64 // page cache size in bytes (default DefaultStoreCache)
-	// A checkpoint is written after CheckpointEntries changed entries (default 1,048,576), after
-	// CheckpointBytes changed bytes (default 128 MiB), or when a change is older than
-	// CheckpointPeriod (default 30 s). The first two settings must be the same on every node.
-	CheckpointEntries int
-	CheckpointBytes   int64
-	CheckpointPeriod  time.Duration
-	// RetentionBytes and RetentionEntries specify how much log to keep before the checkpoint. A
-	// negative RetentionBytes selects the default of 1 GiB.
-	RetentionBytes   int64
-	RetentionEntries uint64
-	NoCompression    bool // disables compression of old log segments
-	// The master compacts MVCC history that is older than HistoryAge (default one hour) or exceeds
-	// HistoryBytes (default 1 GiB). A negative value disables the corresponding limit.
-	HistoryAge   time.Duration
-	HistoryBytes int64
-	// ScrubPeriod is the time in which the node verifies its log and store once (default 24 h). A
-	// negative value disables the scrub.
-	ScrubPeriod time.Duration
-
-	// BackupDestination enables continuous backup to a directory or an s3:// URL. The master then
-	// takes a full backup every BackupInterval, and keeps every point restorable for BackupRetention.
-	BackupDestination string
-	BackupInterval    time.Duration
-	BackupRetention   time.Duration
-
-	LeasePeriod time.Duration // defaults to core.DefaultLease
-	LeaseReads  bool          // see core.Config.LeaseReads
-	// DiskTimeout is how long a sync or the transfer of a large message may take before it is
-	// treated as a failure. It defaults to core.DefaultDiskTimeout, and is raised to LeasePeriod if
-	// it is shorter.
-	DiskTimeout      time.Duration
-	BootstrapWithout []string  // voters not to wait for when bootstrapping
-	Rule             core.Rule // quorum rule, used only when bootstrapping the cluster
-	Master           string    // if set, the only node that may become master
-	Preferred        []string  // nodes that take over leadership whenever they can
-	// StableFor is how long a preferred node must have been caught up before it takes over
-	// leadership. The default is two lease periods.
-	StableFor      time.Duration
-	TLogMaxSize    int64 // maximum log segment size in bytes (default 64 MiB)
-	TLogMaxEntries int   // maximum entries per log segment, or 0 for no limit
-
-	// ReadOnly makes the node reject client updates and serve all reads from its local state.
-	ReadOnly bool
-	// MaxValueBytes makes the node reject values of this length or longer. The default is
-	// command.MaxValueBytes.
-	MaxValueBytes int
-	// Reporting is the interval at which client statistics are logged and reset. Zero disables
-	// reporting.
-	Reporting time.Duration
-
+	BootstrapWithout []string // voters not to wait for when bootstrapping
 	// CatchUpOnly makes the node open only its messaging port. Such a node never becomes master and
 	// does not request to become a voter.
 	CatchUpOnly bool
 	OnlyPeer    string // if set, messages are sent only to this node
 
 	// Etcd starts the etcd API server. It is required if the node has an EtcdPort.
-	// EtcdProgressPeriod is the interval between progress notifications to idle etcd watchers that
-	// request them, and defaults to 5 s.
-	Etcd               backend.Start
-	EtcdProgressPeriod time.Duration
-	// EtcdTokenTTL is the time without use after which the token of a login expires, and defaults to 5 minutes.
-	EtcdTokenTTL time.Duration
-	// EtcdLimits limits a single request to the etcd port.
-	EtcdLimits etcdlimits.Options
-	// EnableEtcd makes the master enable the etcd key space. Until then, etcd clients wait.
-	EnableEtcd bool
+	Etcd backend.Start
 
 	TLS       TLS
 	Functions command.Functions // user functions, which must behave identically on all nodes
@@ -178,15 +109,6 @@ func (c *Config) logOf(component string) *slog.Logger {
 	return c.Log.With(LogComponent, component)
 }
 
-// DefaultStoreCache is the default size of the store's page cache, in bytes.
-const DefaultStoreCache = 512 << 20
-
-func orDefault64(v *int64, d int64) {
-	if *v <= 0 {
-		*v = d
-	}
-}
-
 // bySeat compares nodes in the order of the peer table: first voters and then learners, each sorted
 // by name. Adding or removing a learner therefore does not change the index of any voter.
 func bySeat(a, b peer.Node) int {
@@ -204,14 +126,12 @@ func bySeat(a, b peer.Node) int {
 // calls it for its own copy.
 func (c *Config) Prepare() error {
 	c.Environment.setDefaults()
+	config.SetDefaults(&c.Settings, &c.NodeSettings)
+	c.Limits.Connections = cmp.Or(c.MaxConnections, c.Limits.Connections)
 	c.Limits.SetDefaults()
 	c.Limits.ReserveDescriptors(c.tlsPorts())
 	c.LeasePeriod = cmp.Or(c.LeasePeriod, core.DefaultLease)
-	c.DiskTimeout = max(cmp.Or(c.DiskTimeout, core.DefaultDiskTimeout), c.LeasePeriod)
-	orDefault64(&c.StoreCache, DefaultStoreCache)
-	if c.RetentionBytes < 0 {
-		c.RetentionBytes = replica.DefaultRetentionBytes
-	}
+	c.DiskTimeout = max(c.DiskTimeout, c.LeasePeriod)
 	c.StoreFile = cmp.Or(c.StoreFile, c.Name+".db")
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)

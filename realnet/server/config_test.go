@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
 
@@ -19,7 +20,7 @@ func TestDiskTimeoutHasADefaultAndIsAtLeastTheLeasePeriod(t *testing.T) {
 		{0, time.Minute, time.Minute},
 	} {
 		c := Config{ClusterID: "c", Name: "a", Home: "home", Nodes: peer.Nodes{{Name: "a", IPs: []string{"127.0.0.1"}}},
-			LeasePeriod: row.lease, DiskTimeout: row.configured}
+			Settings: config.Settings{LeasePeriod: row.lease, DiskTimeout: row.configured}}
 		require.NoError(t, c.Prepare())
 		require.Equal(t, row.want, c.coreConfig(1).DiskTimeout, "%+v", row)
 	}

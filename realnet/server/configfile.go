@@ -1,7 +1,6 @@
 package server
 
 import (
-	"cmp"
 	"path/filepath"
 
 	"github.com/openvstorage/arakoon-go/realnet/certs"
@@ -13,21 +12,10 @@ import (
 // resolved against the working directory.
 func ConfigOf(file *config.Config, n *config.Node) (Config, error) {
 	c := Config{
-		ClusterID: file.ClusterID, ClusterIncarnation: file.ClusterIncarnation, Name: n.Name, Nodes: NodesOf(file),
-		ExplicitBootstrap: file.ExplicitBootstrap, InitialAdmin: file.InitialAdmin, ReadOnly: file.ReadOnly,
-		LeasePeriod: file.LeasePeriod, LeaseReads: file.LeaseReads, DiskTimeout: file.DiskTimeout,
-		Rule: file.Rule, Master: file.Master, Preferred: file.Preferred, StableFor: file.StableFor,
-		TLogMaxSize: file.TLogMaxSize, TLogMaxEntries: file.TLogMaxEntries, NoCompression: n.NoCompression,
-		RetentionBytes: file.RetentionBytes, RetentionEntries: file.RetentionEntries,
-		StoreCache: cmp.Or(n.StoreCache, DefaultStoreCache), StoreFile: n.StoreFile(), HeadThrottling: n.HeadThrottling,
-		CheckpointEntries: file.CheckpointEntries, CheckpointBytes: file.CheckpointBytes,
-		CheckpointPeriod: file.CheckpointPeriod, ScrubPeriod: file.ScrubPeriod,
-		HistoryAge: file.HistoryAge, HistoryBytes: file.HistoryBytes,
-		BackupDestination: file.BackupDestination, BackupInterval: file.BackupInterval,
-		BackupRetention: file.BackupRetention,
-		MaxValueBytes:   file.MaxValueBytes, Reporting: n.Reporting,
-		EtcdProgressPeriod: n.EtcdProgress, EtcdTokenTTL: file.EtcdTokenTTL, EnableEtcd: file.EnableEtcd,
+		ClusterID: file.ClusterID, Name: n.Name, Nodes: NodesOf(file), StoreFile: n.StoreFile(),
+		Settings: file.Settings, NodeSettings: n.NodeSettings,
 	}
+	config.SetDefaults(&c.Settings, &c.NodeSettings)
 	if t := &file.TLS; n.TLSCert != "" || n.ServiceTLS.Cert != "" {
 		c.TLS = TLS{
 			Paths: certs.Paths{CA: t.CA, Cert: n.TLSCert, Key: n.TLSKey}, Protocol: t.Protocol, Optional: t.Optional,
@@ -35,9 +23,6 @@ func ConfigOf(file *config.Config, n *config.Node) (Config, error) {
 			ServicePaths: n.ServiceTLS, Metrics: t.Metrics,
 		}
 	}
-	c.Limits.Connections = n.MaxConnections
-	c.EtcdLimits.MaxTxnOps = file.EtcdMaxTxnOps
-	c.EtcdLimits.MaxRequestBytes = file.EtcdMaxRequestBytes
 	for _, d := range []struct {
 		path string
 		to   *string

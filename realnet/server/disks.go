@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 
 	"github.com/openvstorage/arakoon-go/core/disk"
-	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 )
 
@@ -22,7 +21,6 @@ const (
 // the disk is small. It returns an error if the disk is too small.
 func (c *Config) segmentSize(log disk.Disk) (int64, error) {
 	segment := c.TLogMaxSize
-	orDefault64(&segment, replica.DefaultTLogMaxSize)
 	// Refresh the cached values that spaceOn returns. If this fails, the disk size is treated as
 	// unknown.
 	_, _ = log.Free()

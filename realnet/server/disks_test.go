@@ -8,6 +8,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 )
 
@@ -22,6 +23,7 @@ func (s sized) Space() osdisk.Space   { return osdisk.Space{Free: s.size, Size: 
 
 func TestSegment_FitsTheDisk(t *testing.T) {
 	c := Config{Log: slog.New(slog.DiscardHandler)}
+	config.SetDefaults(&c.Settings, &c.NodeSettings)
 	for _, d := range []struct {
 		disk disk.Disk
 		want int64
@@ -40,7 +42,7 @@ func TestSegment_FitsTheDisk(t *testing.T) {
 
 // Limit: Disk size
 func TestSegment_ADiskThatIsTooSmallIsRefused(t *testing.T) {
-	_, err := (&Config{}).segmentSize(sized{size: minDisk - 1})
+	_, err := (&Config{Settings: config.Settings{TLogMaxSize: 64 << 20}}).segmentSize(sized{size: minDisk - 1})
 	require.ErrorIs(t, err, disk.ErrFull)
 	require.ErrorContains(t, err, "the log disk has 63 MiB, but a node needs at least 64 MiB")
 }

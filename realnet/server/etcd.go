@@ -37,10 +37,12 @@ func (s *Server) startEtcd(ls *listeners, audit *guard.Audit) {
 		ls.admin = []net.Listener{l}
 		divert = l.Divert
 	}
-	s.etcd = c.Etcd(backend.Config{ClusterID: c.ClusterID, Name: c.Name, LeasePeriod: c.LeasePeriod, DiskTimeout: c.DiskTimeout, ProgressPeriod: c.EtcdProgressPeriod,
-		MasterEnables: c.EnableEtcd, NeedsIdentity: c.TLS.Service && c.TLS.ValidateService && !c.TLS.Optional,
-		Slots: s.slots, Gate: s.gate, Watchers: s.watchers, Limits: c.Limits, EtcdLimits: c.EtcdLimits, Log: c.Log,
-		Tokens: c.tokens, Admin: s.admin, Audit: audit, Native: shared, DivertAdmin: divert}, s, listeners)
+	s.etcd = c.Etcd(backend.Config{
+		ClusterID: c.ClusterID, Name: c.Name, Settings: c.Settings, NodeSettings: c.NodeSettings,
+		NeedsIdentity: c.TLS.Service && c.TLS.ValidateService && !c.TLS.Optional,
+		Slots:         s.slots, Gate: s.gate, Watchers: s.watchers, Limits: c.Limits, Log: c.Log,
+		Tokens: c.tokens, Admin: s.admin, Audit: audit, Native: shared, DivertAdmin: divert,
+	}, s, listeners)
 	for _, l := range ls.metrics {
 		ls.admin = append(ls.admin, s.admin.MetricsListener(l, s.etcd.Probes()))
 	}

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"runtime/debug"
@@ -9,6 +10,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/core/tlog"
 	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/sys"
 )
@@ -153,7 +155,7 @@ func (c *Config) fitMemory(limit int64, from string) (uses int64, err error) {
 		return 0, fmt.Errorf("realnet: a node needs %d MiB of memory, but %s leaves it only %d MiB: raise the limit to at least %d MiB",
 			minMemory>>20, from, limit>>20, (minMemory+minMemory/(outsideHeap-1))>>20+1)
 	}
-	orDefault64(&c.StoreCache, DefaultStoreCache)
+	config.SetDefaults(&c.Settings, &c.NodeSettings)
 	wanted := recommendedPlan(c.StoreCache).total()
 	p := planMemory(limit, c.StoreCache)
 	uses = min(p.total(), limit)
@@ -167,6 +169,7 @@ func (c *Config) fitMemory(limit int64, from string) (uses int64, err error) {
 	l.Streams = int(min(limit/memoryPerStream, guard.DefaultStreams))
 	connections := int(min(limit/memoryPerConnection, guard.DefaultConnections))
 	l.Watchers = min(connections, guard.DefaultWatchers)
+	l.Connections = cmp.Or(c.MaxConnections, l.Connections)
 	if l.Connections == 0 && connections < guard.DefaultConnections {
 		l.Connections = connections
 		l.ConnectionsLoweredBy = "the memory allowed by " + from

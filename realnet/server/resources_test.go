@@ -10,7 +10,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/openvstorage/arakoon-go/core/admission"
-	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
@@ -47,7 +46,7 @@ func TestMemory_PlanForCommonLimits(t *testing.T) {
 }
 
 func TestMemory_AllPartsFitTheLimit(t *testing.T) {
-	for _, cache := range []int64{16 << 20, DefaultStoreCache, 4 << 30} {
+	for _, cache := range []int64{16 << 20, 512 << 20, 4 << 30} {
 		for limit := int64(minMemory); limit < 12<<30; limit += 7 << 20 {
 			p := planMemory(limit, cache)
 			require.Positive(t, p.cache)
@@ -62,7 +61,7 @@ func TestMemory_AllPartsFitTheLimit(t *testing.T) {
 
 func TestMemory_MemtablesGrowOnlyIfTheIntervalIsConfigured(t *testing.T) {
 	memtables := func(limit, interval int64) int {
-		cfg := fitted(t, limit, Config{CheckpointBytes: interval})
+		cfg := fitted(t, limit, Config{Settings: config.Settings{CheckpointBytes: interval}})
 		return int(cfg.memtablesPerPoint())
 	}
 	require.Equal(t, 3, memtables(16<<30, 0))
@@ -74,7 +73,7 @@ func TestMemory_MemtablesGrowOnlyIfTheIntervalIsConfigured(t *testing.T) {
 func TestMemory_LowersOnlyTheDefaultConnectionLimit(t *testing.T) {
 	cfg := fitted(t, 1<<30, Config{})
 	require.Equal(t, "the memory allowed by a test", cfg.Limits.ConnectionsLoweredBy)
-	cfg = fitted(t, 1<<30, Config{Limits: guard.Limits{Connections: 50_000}})
+	cfg = fitted(t, 1<<30, Config{NodeSettings: config.NodeSettings{MaxConnections: 50_000}})
 	require.Equal(t, 50_000, cfg.Limits.Connections)
 	require.Empty(t, cfg.Limits.ConnectionsLoweredBy)
 }
@@ -101,7 +100,9 @@ func TestLimits_LeaveFileDescriptorsToTheNode(t *testing.T) {
 }
 
 func TestMemory_EtcdLimitsThatDoNotFitAreRefused(t *testing.T) {
-	require.Equal(t, mvcc.MaxOperations, config.HighestEtcdTxnOps)
+	highestOps := int(config.RangeOf("etcd_max_txn_ops").Max)
+	highestBytes := int(config.RangeOf("etcd_max_request_bytes").Max)
+	require.Equal(t, 10240, highestOps, "the description of the option names this number")
 	check := func(memory int64, operations, bytes int) error {
 		cfg := fitted(t, memory, Config{})
 		cfg.EtcdLimits = etcdlimits.Options{MaxTxnOps: operations, MaxRequestBytes: bytes}
@@ -109,7 +110,7 @@ func TestMemory_EtcdLimitsThatDoNotFitAreRefused(t *testing.T) {
 		return cfg.checkNode(&peer.Node{Name: "a", IPs: []string{"127.0.0.1"}, EtcdPort: 2379}, true)
 	}
 	require.NoError(t, check(220<<20, 2048, 5<<20))
-	require.NoError(t, check(4<<30, config.HighestEtcdTxnOps, config.HighestEtcdRequestBytes))
-	require.ErrorContains(t, check(1<<30, config.HighestEtcdTxnOps, 0), "allows only 34 MiB")
-	require.ErrorContains(t, check(1<<30, 0, config.HighestEtcdRequestBytes), "allows only 34 MiB")
+	require.NoError(t, check(4<<30, highestOps, highestBytes))
+	require.ErrorContains(t, check(1<<30, highestOps, 0), "allows only 34 MiB")
+	require.ErrorContains(t, check(1<<30, 0, highestBytes), "allows only 34 MiB")
 }

@@ -202,9 +202,9 @@ func (s *Server) openReplica() (*replica.Replica, error) {
 		Core: s.cfg.coreConfig(env.newSeed()), Dir: ".",
 		TLogMaxSize: segment, TLogMaxEntries: s.cfg.TLogMaxEntries, Preallocate: min(preallocate, segment/4),
 		Compress: !s.cfg.NoCompression, Reserve: reserveSegments * segment,
-		Retention:        tlog.Retention{Bytes: s.cfg.RetentionBytes, Entries: s.cfg.RetentionEntries},
+		Retention:        tlog.Retention{Bytes: max(s.cfg.RetentionBytes, 0), Entries: s.cfg.RetentionEntries},
 		Limits:           replica.Limits{Bytes: queuedBytes(&s.cfg.Limits), Log: s.cfg.Limits.Scale(replica.MaxUnwrittenBytes)},
-		CheckpointPeriod: s.cfg.CheckpointPeriod, ScrubPeriod: max(cmp.Or(s.cfg.ScrubPeriod, replica.DefaultScrubPeriod), 0),
+		CheckpointPeriod: s.cfg.CheckpointPeriod, ScrubPeriod: max(s.cfg.ScrubPeriod, 0),
 		ReadOnly: s.cfg.ReadOnly, Rand: env.Rand, Trace: env.trace(), Archiver: archiver,
 		RecentReopens: s.cfg.recentReopens,
 	}, s.logDisk, env.stateMachine(s.store), env.Clock())
@@ -269,17 +269,20 @@ func (s *Server) startServices(ls *listeners) {
 	c := &s.cfg
 	audit := guard.NewAudit(c.Log)
 	s.watchers = watchers.New(s)
-	s.native = native.New(native.Config{ClusterID: c.ClusterID, Name: c.Name, ReadOnly: c.ReadOnly, Encrypted: c.TLS.Service,
-		Authorities: s.protection.authorities,
-		Witness:     c.Nodes[c.self()].Witness, Functions: c.Functions, Limits: c.Limits, Log: c.logOf(LogClients), Audit: audit,
-		Gate: s.gate, Watchers: s.watchers, Slots: s.slots, MaxValueBytes: c.MaxValueBytes, Reporting: c.Reporting,
-		Singleton: s.singleton, Members: func() clusterinfo.Membership { return s.admin.Membership() }}, s, ls.client)
-	s.admin = admin.New(admin.Config{ClusterID: c.ClusterID, ClusterIncarnation: c.ClusterIncarnation, ExplicitBootstrap: c.ExplicitBootstrap, InitialAdmin: c.InitialAdmin,
-		Name: c.Name, Release: c.Release, ForcedMaster: c.Master,
-		Nodes: c.Nodes, ReadOnly: c.ReadOnly, LiveWithin: 3 * host.IdleInterval, Limits: c.Limits, Log: c.logOf(LogServer),
-		LeasePeriod: c.LeasePeriod, DiskTimeout: c.DiskTimeout, Dialer: s.protection.clientDialer(), Gate: s.gate, ClientSlots: s.slots,
-		BackupDestination: c.BackupDestination, BackupInterval: c.BackupInterval,
-		Rules: s.protection.adminRules(), TLSPorts: s.protection.ports, EtcdStats: s.etcdStats(ls.etcd), Events: c.events, Audit: audit}, s, s.peers, s.native)
+	s.native = native.New(native.Config{
+		ClusterID: c.ClusterID, Name: c.Name, Settings: c.Settings, NodeSettings: c.NodeSettings,
+		Encrypted: c.TLS.Service, Authorities: s.protection.authorities, Witness: c.Nodes[c.self()].Witness,
+		Functions: c.Functions, Limits: c.Limits, Log: c.logOf(LogClients), Audit: audit,
+		Gate: s.gate, Watchers: s.watchers, Slots: s.slots,
+		Singleton: s.singleton, Members: func() clusterinfo.Membership { return s.admin.Membership() },
+	}, s, ls.client)
+	s.admin = admin.New(admin.Config{
+		ClusterID: c.ClusterID, Name: c.Name, Settings: c.Settings, NodeSettings: c.NodeSettings,
+		Release: c.Release, Nodes: c.Nodes, LiveWithin: 3 * host.IdleInterval, Limits: c.Limits,
+		Log: c.logOf(LogServer), Audit: audit, Events: c.events,
+		Dialer: s.protection.clientDialer(), Gate: s.gate, ClientSlots: s.slots,
+		Rules: s.protection.adminRules(), TLSPorts: s.protection.ports, EtcdStats: s.etcdStats(ls.etcd),
+	}, s, s.peers, s.native)
 	s.native.Start()
 	s.startEtcd(ls, audit)
 	s.watchers.Start()

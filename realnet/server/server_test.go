@@ -21,6 +21,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/host"
 	"github.com/openvstorage/arakoon-go/realnet/internal/testclock"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
@@ -73,9 +74,13 @@ func newTrio(t *testing.T, n int, edit func(i int, c *Config)) *trio {
 	})
 	tr.client = tr.newClient()
 	for i := range n {
-		c := Config{ClusterID: "ricky", Nodes: tr.nodes, Name: tr.nodes[i].Name, Home: t.TempDir(),
-			LeasePeriod: nettest.LeasePeriod, Environment: Environment{Clock: tr.clock.Now}, StoreCache: 8 << 20,
-			PeerListener: ls[i], ClientListener: clients[i], Log: slog.New(slog.NewTextHandler(tr.logs, nil))}
+		c := Config{
+			ClusterID: "ricky", Nodes: tr.nodes, Name: tr.nodes[i].Name, Home: t.TempDir(),
+			Environment: Environment{Clock: tr.clock.Now}, PeerListener: ls[i], ClientListener: clients[i],
+			Log:          slog.New(slog.NewTextHandler(tr.logs, nil)),
+			Settings:     config.Settings{LeasePeriod: nettest.LeasePeriod, RetentionBytes: config.Off},
+			NodeSettings: config.NodeSettings{StoreCache: 8 << 20},
+		}
 		c.TLogMaxSize = 1 << 20 // a server preallocates and reserves space in proportion to this size
 		c.Limits.HandshakeMS = int(nettest.Timeout.Milliseconds())
 		c.Limits.ClientStallMS = int(nettest.Timeout.Milliseconds())
@@ -296,8 +301,11 @@ func TestServer_AFailedSyncStopsItPermanently(t *testing.T) {
 
 func TestStart_RefusesAnInvalidConfig(t *testing.T) {
 	good := func() Config {
-		return Config{ClusterID: "c", Name: "n0", Home: t.TempDir(), StoreCache: 8 << 20,
-			Nodes: []peer.Node{{Name: "n0", IPs: []string{"127.0.0.1"}}}}
+		return Config{
+			ClusterID: "c", Name: "n0", Home: t.TempDir(),
+			Nodes:        []peer.Node{{Name: "n0", IPs: []string{"127.0.0.1"}}},
+			NodeSettings: config.NodeSettings{StoreCache: 8 << 20},
+		}
 	}
 	taken := nettest.Listen(t, "127.0.0.1:0")
 	defer func() { _ = taken.Close() }()

@@ -17,6 +17,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/certs/authority"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 	"github.com/openvstorage/arakoon-go/realnet/server"
 )
@@ -39,12 +40,10 @@ type testServer struct {
 func startServer(t *testing.T, v variant, clusterID string) *testServer {
 	s := &testServer{clusterID: clusterID}
 	cfg := server.Config{
-		ClusterID:   clusterID,
-		Name:        nodeName,
-		Home:        harness.Dir(t),
-		LeasePeriod: 2 * time.Second,
-		Functions:   functions(),
-		Nodes:       []peer.Node{{Name: nodeName, IPs: []string{"127.0.0.1"}}},
+		ClusterID: clusterID, Name: nodeName, Home: harness.Dir(t),
+		Functions: functions(),
+		Nodes:     []peer.Node{{Name: nodeName, IPs: []string{"127.0.0.1"}}},
+		Settings:  config.Settings{LeasePeriod: 2 * time.Second, RetentionBytes: config.Off},
 	}
 	if v.tiny {
 		cfg.TLogMaxEntries = 10

@@ -16,7 +16,7 @@ func TestBootstrapWarnsOnlyIfTheBackupDestinationIsUnreadable(t *testing.T) {
 	for destination, warns := range map[string]bool{dir: false, filepath.Join(dir, "unmounted"): true} {
 		var stderr strings.Builder
 		a := &term.App{Stderr: &stderr}
-		require.NoError(t, CheckNeverBackedUp(t.Context(), a, &config.Config{BackupDestination: destination}))
+		require.NoError(t, CheckNeverBackedUp(t.Context(), a, &config.Config{Settings: config.Settings{BackupDestination: destination}}))
 		require.Equal(t, warns, strings.Contains(stderr.String(), "could not check"), "%s: %s", destination, &stderr)
 	}
 }

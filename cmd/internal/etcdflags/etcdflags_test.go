@@ -27,14 +27,14 @@ func translated(t *testing.T, line string, environ ...string) (cfg *config.Confi
 
 func TestHistoryIsKeptUnlessAFlagLimitsIt(t *testing.T) {
 	for line, want := range map[string][2]int64{
-		"":                                {unlimited, 2 << 30},
+		"":                                {config.Off, 2 << 30},
 		"--auto-compaction-retention 2":   {int64(2 * time.Hour), 2 << 30},
 		"--auto-compaction-retention 30m": {int64(30 * time.Minute), 2 << 30},
-		"--quota-backend-bytes 0":         {unlimited, 2 << 30},
-		"--quota-backend-bytes -1":        {unlimited, unlimited},
-		"--quota-backend-bytes 4096":      {unlimited, 4096},
+		"--quota-backend-bytes 0":         {config.Off, 2 << 30},
+		"--quota-backend-bytes -1":        {config.Off, config.Off},
+		"--quota-backend-bytes 4096":      {config.Off, 4096},
 
-		"--auto-compaction-mode revision --auto-compaction-retention 1": {unlimited, 2 << 30},
+		"--auto-compaction-mode revision --auto-compaction-retention 1": {config.Off, 2 << 30},
 	} {
 		cfg, _, err := translated(t, line)
 		require.NoError(t, err)

@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
 // settings holds the values of etcd's flags, and the messages that reading them has produced.
@@ -93,12 +95,12 @@ func (s *settings) list(name string) []string {
 
 // number returns the value of a numeric flag, or 0 if the flag is not set. A value outside the range that
 // Arakoon supports is replaced by the nearest limit, with a warning.
-func (s *settings) number(name string, low, high int64) int64 {
+func (s *settings) number(name string, valid config.Range) int64 {
 	n, err := strconv.ParseUint(cmp.Or(s.get(name), "0"), 0, 63)
 	if err != nil {
 		s.fail(name, "%q is not a positive number", s.get(name))
 	}
-	return within(s, name, int64(n), low, high)
+	return within(s, name, int64(n), valid.Min, valid.Max)
 }
 
 // duration is like number for a duration. unit applies to a value without a unit, and may be empty.

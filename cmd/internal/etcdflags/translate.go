@@ -22,7 +22,6 @@ type machine struct {
 
 const (
 	defaultQuota = 2 << 30 // etcd's default for --quota-backend-bytes
-	unlimited    = -1      // disables a limit on the history
 )
 
 var logLevels = map[string]slog.Level{
@@ -38,20 +37,23 @@ func (s *settings) tlogDir() string { return cmp.Or(s.get("wal-dir"), s.dataDir(
 // I/O. The result does not pass through the format of a configuration file, in which a path cannot have spaces.
 func (s *settings) translate(m machine) (*config.Config, error) {
 	s.reportUnmapped()
-	lease := s.number("election-timeout", core.MinLease.Milliseconds(), core.MaxLease.Milliseconds())
+	lease := s.number("election-timeout", config.RangeOf("lease_period_ms"))
 	cfg := &config.Config{
-		File:                "FILE", // a placeholder in the advice to run commands that need a file
-		ClusterID:           cmp.Or(m.clusterID, s.get("initial-cluster-token")),
-		ExplicitBootstrap:   choose(s, "initial-cluster-state", map[string]bool{"new": false, "existing": true}),
-		LeasePeriod:         cmp.Or(time.Duration(lease)*time.Millisecond, core.FastLease),
-		RetentionBytes:      -1, // the default
-		EnableEtcd:          true,
-		EtcdMaxTxnOps:       int(s.number("max-txn-ops", 1, config.HighestEtcdTxnOps)),
-		EtcdMaxRequestBytes: int(s.number("max-request-bytes", 1<<10, config.HighestEtcdRequestBytes)),
-		EtcdTokenTTL:        time.Duration(s.number("auth-token-ttl", 1, 1e9)) * time.Second,
-		HistoryAge:          s.historyAge(),
-		HistoryBytes:        s.historyBytes(),
-		Nodes:               []config.Node{s.localNode()},
+		File:      "FILE", // a placeholder in the advice to run commands that need a file
+		ClusterID: cmp.Or(m.clusterID, s.get("initial-cluster-token")),
+		Settings: config.Settings{
+			ExplicitBootstrap: choose(s, "initial-cluster-state", map[string]bool{"new": false, "existing": true}),
+			LeasePeriod:       cmp.Or(time.Duration(lease)*time.Millisecond, core.FastLease),
+			EnableEtcd:        true,
+			EtcdLimits: config.EtcdLimits{
+				MaxTxnOps:       int(s.number("max-txn-ops", config.RangeOf("etcd_max_txn_ops"))),
+				MaxRequestBytes: int(s.number("max-request-bytes", config.RangeOf("etcd_max_request_bytes"))),
+			},
+			EtcdTokenTTL: time.Duration(s.number("auth-token-ttl", config.Range{Min: 1, Max: 1e9})) * time.Second,
+			HistoryAge:   s.historyAge(),
+			HistoryBytes: s.historyBytes(),
+		},
+		Nodes: []config.Node{s.localNode()},
 	}
 	s.translateTLS(cfg)
 	s.translateClientURLs(&cfg.Nodes[0], m.hostname)
@@ -64,9 +66,12 @@ func (s *settings) localNode() config.Node {
 	n := config.Node{
 		Name: s.get("name"),
 		Home: s.dataDir(), HeadDir: s.dataDir(), LogDir: s.dataDir(), TLogDir: s.tlogDir(), TLXDir: s.tlogDir(),
-		CrashLogs:    []string{filepath.Join(s.dataDir(), s.get("name"))},
-		LogLevel:     choose(s, "log-level", logLevels),
-		EtcdProgress: s.duration("watch-progress-notify-interval", "", 100*time.Millisecond, time.Hour),
+		CrashLogs: []string{filepath.Join(s.dataDir(), s.get("name"))},
+		LogLevel:  choose(s, "log-level", logLevels),
+		NodeSettings: config.NodeSettings{
+			EtcdProgress: s.duration("watch-progress-notify-interval", "", 100*time.Millisecond, time.Hour),
+			Reporting:    config.Off,
+		},
 	}
 	for output := range strings.SplitSeq(s.get("log-outputs"), ",") {
 		console := slices.Contains([]string{"default", "stderr", "stdout", "systemd/journal"}, output)
@@ -78,18 +83,18 @@ func (s *settings) localNode() config.Node {
 func (s *settings) historyAge() time.Duration {
 	const retention = "auto-compaction-retention"
 	if choose(s, "auto-compaction-mode", map[string]bool{"periodic": true, "revision": false}) {
-		return cmp.Or(s.duration(retention, "h", time.Second, 10*365*24*time.Hour), unlimited)
+		return cmp.Or(s.duration(retention, "h", time.Second, 10*365*24*time.Hour), config.Off)
 	}
 	if s.changed(retention) {
 		s.warn("--%s is ignored in revision mode. History is compacted when it exceeds --quota-backend-bytes", retention)
 	}
-	return unlimited
+	return config.Off
 }
 
 func (s *settings) historyBytes() int64 {
 	const quota = "quota-backend-bytes"
 	if n, _ := strconv.Atoi(s.get(quota)); n < 0 { // number reports a malformed value
-		return unlimited
+		return config.Off
 	}
-	return cmp.Or(s.number(quota, 1, 1<<50), defaultQuota)
+	return cmp.Or(s.number(quota, config.RangeOf("history_bytes")), defaultQuota)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	old "github.com/openvstorage/arakoon-go/cmd/internal/ocaml/ocamltest"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 	"github.com/openvstorage/arakoon-go/realnet/server"
@@ -19,9 +20,12 @@ func oneNode(t *testing.T) *Nodes {
 	home := t.TempDir()
 	// Every start takes up to an eighth of the lease period, which makes nettest.LeasePeriod too slow.
 	const lease = 20 * time.Second
-	return &Nodes{Timeout: nettest.Timeout, Configs: []server.Config{{ClusterID: "c", Name: "n", LeasePeriod: lease,
+	return &Nodes{Timeout: nettest.Timeout, Configs: []server.Config{{
+		ClusterID: "c", Name: "n",
 		Nodes: peer.Nodes{{Name: "n", IPs: []string{"127.0.0.1"}, MessagingPort: nettest.ReservePort(t)}},
-		Home:  home, TLogDir: home, TLXDir: home, StoreDir: home, TLogMaxSize: 1 << 20}}}
+		Home:  home, TLogDir: home, TLXDir: home, StoreDir: home,
+		Settings: config.Settings{LeasePeriod: lease, TLogMaxSize: 1 << 20, RetentionBytes: config.Off},
+	}}}
 }
 
 // run starts the node, until stop is called.

@@ -35,9 +35,14 @@ func TestExamine_FindsEveryAcknowledgedUpdate(t *testing.T) {
 	}
 	var servers []*server.Server
 	for i := range nodes {
-		s, err := server.Start(server.Config{ClusterID: "ricky", Nodes: nodes, Name: nodes[i].Name, Home: filepath.Join(dir, nodes[i].Name),
-			LeasePeriod: 3 * time.Second, Rule: core.RuleLocality, PeerListener: peers[i], ClientListener: clients[i],
-			TLogMaxEntries: 16, CheckpointEntries: 50})
+		s, err := server.Start(server.Config{
+			ClusterID: "ricky", Nodes: nodes, Name: nodes[i].Name, Home: filepath.Join(dir, nodes[i].Name),
+			PeerListener: peers[i], ClientListener: clients[i],
+			Settings: config.Settings{
+				LeasePeriod: 3 * time.Second, Rule: core.RuleLocality, TLogMaxEntries: 16,
+				CheckpointEntries: 50, RetentionBytes: config.Off,
+			},
+		})
 		require.NoError(t, err)
 		servers = append(servers, s)
 	}

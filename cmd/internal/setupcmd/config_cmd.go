@@ -157,6 +157,7 @@ func configCheck(a *term.App, path, node string) error {
 		settings = append(settings, fmt.Sprintf("lease period: %v", cfg.LeasePeriod))
 		result["lease_period_ms"] = cfg.LeasePeriod.Milliseconds()
 		if cfg.BackupDestination != "" {
+			config.SetDefaults(&cfg.Settings, new(config.NodeSettings))
 			settings = append(settings, fmt.Sprintf("backup: to %s, in full every %v, restorable for %v", cfg.BackupDestination, cfg.BackupInterval, cfg.BackupRetention))
 			result["backup"] = term.Object{"destination": cfg.BackupDestination,
 				"interval_seconds": cfg.BackupInterval.Seconds(), "retention_seconds": cfg.BackupRetention.Seconds()}

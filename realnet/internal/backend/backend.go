@@ -11,14 +11,13 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
-	"github.com/openvstorage/arakoon-go/realnet/internal/etcdlimits"
 	"github.com/openvstorage/arakoon-go/realnet/internal/metrics"
 	"github.com/openvstorage/arakoon-go/realnet/internal/watchers"
 )
@@ -76,21 +75,14 @@ type MethodStats struct {
 
 // Config holds the settings of a Port.
 type Config struct {
-	ClusterID   string
-	Name        string // name of this node
-	LeasePeriod time.Duration
-	// DiskTimeout is how long a sync or the transfer of a large message may take. It is at least
-	// LeasePeriod.
-	DiskTimeout time.Duration
-	// ProgressPeriod is the interval between progress notifications to idle watchers. Zero selects
-	// the default.
-	ProgressPeriod time.Duration
+	ClusterID string
+	Name      string // name of this node
+	// These structs hold the options, with defaults already filled in.
+	config.Settings
+	config.NodeSettings
+
 	// Tokens decides which login tokens have expired.
-	Tokens *Tokens
-	// EtcdLimits limits a single request.
-	EtcdLimits etcdlimits.Options
-	// MasterEnables is true if the master enables the etcd key space without a command.
-	MasterEnables bool
+	Tokens        *Tokens
 	NeedsIdentity bool // true if a client needs a certificate or a token, even in a cluster without users
 	// Slots limits the number of connections. It is shared with the client port because both ports
 	// draw on the same file descriptor limit.

@@ -1,7 +1,6 @@
 package backend
 
 import (
-	"cmp"
 	"sync"
 	"time"
 
@@ -16,13 +15,9 @@ type Tokens struct {
 	uses auth.TokenUses
 }
 
-// defaultTokenLifetime is the same as etcd's.
-const defaultTokenLifetime = 5 * time.Minute
-
-// NewTokens returns a Tokens under which a token expires if it is not used for the given time. Zero selects
-// five minutes.
+// NewTokens returns a Tokens under which a token expires if it is not used for the given time.
 func NewTokens(lifetime time.Duration) *Tokens {
-	return &Tokens{start: time.Now(), uses: auth.TokenUses{Lifetime: cmp.Or(lifetime, defaultTokenLifetime)}}
+	return &Tokens{start: time.Now(), uses: auth.TokenUses{Lifetime: lifetime}}
 }
 
 // Use reports whether a verified token has not expired, and extends it if so. See auth.TokenUses.Use.

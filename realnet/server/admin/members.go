@@ -88,7 +88,7 @@ func describeFile(cfg *Config, ms *core.Membership) clusterinfo.NodeFile {
 		}
 	}
 	return clusterinfo.NodeFile{Cluster: cfg.ClusterIncarnation, Datacentre: self.Datacentre, Witness: self.Witness, MessagingPort: self.MessagingPort,
-		ExplicitBootstrap: cfg.ExplicitBootstrap, Master: cfg.ForcedMaster,
+		ExplicitBootstrap: cfg.ExplicitBootstrap, Master: cfg.Master,
 		MayFound: cfg.ClusterIncarnation == "" && !cfg.ExplicitBootstrap && !self.Learner && others > 0 && 2*others >= len(ms.Voters)}
 }
 

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"github.com/openvstorage/arakoon-go/realnet/certs"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 	"github.com/openvstorage/arakoon-go/realnet/internal/tlslistener"
@@ -27,34 +28,24 @@ import (
 // Config holds the settings of a Server.
 type Config struct {
 	ClusterID string
-	// ClusterIncarnation is the random ID, generated at bootstrap, of the cluster that this node
-	// must belong to. It is empty if the configuration file does not specify one.
-	ClusterIncarnation string
-	// ExplicitBootstrap is true if the configuration alone never lets the node bootstrap a cluster.
-	ExplicitBootstrap bool
-	// InitialAdmin is the user that becomes the admin of a new cluster, or empty if there is none.
-	InitialAdmin string
+	// These structs hold the options, with defaults already filled in.
+	config.Settings
+	config.NodeSettings
 
-	Name              string // name of this node, which must be in Nodes
-	Release           string // version number of the binary
-	Nodes             peer.Nodes
-	ReadOnly          bool
-	LiveWithin        time.Duration // /livez fails if the event loop stalls for longer than this
-	ForcedMaster      string        // the only node that may become master, or ""
-	LeasePeriod       time.Duration
-	DiskTimeout       time.Duration
-	BackupDestination string // empty if the node has none
-	BackupInterval    time.Duration
-	Dialer            certs.Dialer // used to connect to the client ports of other nodes
-	Limits            guard.Limits // resource limits, with defaults already filled in
-	Gate              *guard.Gate  // admits the reads of the key browser, and provides metrics
-	ClientSlots       *guard.Slots // connection slots of the client ports, used for metrics and readiness
-	Rules             Rules
-	TLSPorts          map[string]*tlslistener.Port // the node's TLS ports by name, used for metrics
-	EtcdStats         func() backend.Stats         // nil if the node has no etcd port
-	Events            *Events                      // shown on the status page, or nil
-	Log               *slog.Logger
-	Audit             *guard.Audit
+	Name        string // name of this node, which must be in Nodes
+	Release     string // version number of the binary
+	Nodes       peer.Nodes
+	LiveWithin  time.Duration // /livez fails if the event loop stalls for longer than this
+	Dialer      certs.Dialer  // used to connect to the client ports of other nodes
+	Limits      guard.Limits  // resource limits, with defaults already filled in
+	Gate        *guard.Gate   // admits the reads of the key browser, and provides metrics
+	ClientSlots *guard.Slots  // connection slots of the client ports, used for metrics and readiness
+	Rules       Rules
+	TLSPorts    map[string]*tlslistener.Port // the node's TLS ports by name, used for metrics
+	EtcdStats   func() backend.Stats         // nil if the node has no etcd port
+	Events      *Events                      // shown on the status page, or nil
+	Log         *slog.Logger
+	Audit       *guard.Audit
 }
 
 // Server reports the status of one node. After Start, it also serves the status over HTTP and

@@ -23,6 +23,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/changefeed"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/metrics"
 	"github.com/openvstorage/arakoon-go/realnet/internal/watchers"
@@ -56,8 +57,10 @@ func adminOf(t *testing.T) *Server { return adminFor(t, follower{}, "", nettest.
 
 // adminFor is like adminOf for any backend, backup destination and handshake timeout.
 func adminFor(t *testing.T, backend Backend, destination string, handshake time.Duration) *Server {
-	cfg := Config{Name: "n0", BackupDestination: destination, Nodes: peer.Nodes{{Name: "n0"}},
-		Log: slog.New(slog.DiscardHandler)}
+	cfg := Config{
+		Name: "n0", Nodes: peer.Nodes{{Name: "n0"}}, Log: slog.New(slog.DiscardHandler),
+		Settings: config.Settings{BackupDestination: destination},
+	}
 	cfg.Limits.HandshakeMS = int(handshake.Milliseconds())
 	cfg.Limits.ClientStallMS = int(nettest.Timeout.Milliseconds())
 	cfg.Limits.SetDefaults()

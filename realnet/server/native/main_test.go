@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
+	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/internal/servertest"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 	"github.com/openvstorage/arakoon-go/realnet/server"
@@ -20,12 +21,14 @@ func TestMain(m *testing.M) {
 
 func startNode(t *testing.T) native.Backend {
 	s, err := servertest.Start(server.Config{
-		ClusterID:        "ricky",
-		Name:             "n0",
-		Nodes:            peer.Nodes{{Name: "n0", IPs: []string{"127.0.0.1"}}},
-		Home:             t.TempDir(),
-		StoreCache:       8 << 20,
-		CheckpointPeriod: time.Hour, // some tests need a recent value to be still in memory
+		ClusterID: "ricky", Name: "n0",
+		Nodes: peer.Nodes{{Name: "n0", IPs: []string{"127.0.0.1"}}},
+		Home:  t.TempDir(),
+		Settings: config.Settings{
+			CheckpointPeriod: time.Hour, // some tests need a recent value to be still in memory
+			RetentionBytes:   config.Off,
+		},
+		NodeSettings: config.NodeSettings{StoreCache: 8 << 20},
 	})
 	require.NoError(t, err)
 	t.Cleanup(func() {

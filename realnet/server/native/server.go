@@ -14,6 +14,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/watchers"
 	"github.com/openvstorage/arakoon-go/realnet/server/internal/epoll"
@@ -23,7 +24,6 @@ import (
 type Config struct {
 	ClusterID string
 	Name      string // name of the local node
-	ReadOnly  bool   // reject updates, and serve all reads from local state
 	Witness   bool   // the node is a witness and cannot serve reads
 	Encrypted bool   // the port uses TLS
 	// Authorities returns the value for command.Authenticated.Authorities.
@@ -39,12 +39,9 @@ type Config struct {
 	// Limits.Connections slots to itself.
 	Slots *guard.Slots
 
-	// MaxValueBytes is the length at or above which a value is rejected. If zero,
-	// command.MaxValueBytes is used.
-	MaxValueBytes int
-	// Reporting is the interval at which the statistics are logged and reset. If zero, they are
-	// never logged or reset.
-	Reporting time.Duration
+	// These structs hold the options, with defaults already filled in.
+	config.Settings
+	config.NodeSettings
 
 	// The following fields are functions because the cluster membership can change at run time.
 	Singleton func() bool                   // reports whether this node is the only voter

@@ -94,7 +94,7 @@ type period struct {
 
 // reportUntil logs and resets the statistics every Config.Reporting until stop is closed.
 func (v *Server) reportUntil(stop <-chan struct{}) {
-	for due := time.Tick(v.cfg.Reporting); ; { // time.Tick returns nil if the interval is 0
+	for due := time.Tick(v.cfg.Reporting); ; { // time.Tick returns nil if the interval is config.Off
 		select {
 		case <-due:
 			v.report()

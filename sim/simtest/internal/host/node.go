@@ -12,6 +12,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
+	nodeconfig "github.com/openvstorage/arakoon-go/realnet/config"
 	realnode "github.com/openvstorage/arakoon-go/realnet/node"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 	"github.com/openvstorage/arakoon-go/realnet/server"
@@ -98,9 +99,15 @@ func (n *node) peer() peer.Node {
 // a short run fills log segments and writes checkpoints.
 func (n *node) baseConfig() server.Config {
 	c := n.c
-	cfg := server.Config{ClusterID: clusterID, Name: n.name, LeasePeriod: c.opts.Lease, DiskTimeout: c.opts.Lease, Functions: c.opts.Functions,
-		StoreCache: 256 << 10, TLogMaxSize: 64 << 10, TLogMaxEntries: 32, NoCompression: true, RetentionEntries: c.tuning.retainedEntries,
-		CheckpointEntries: c.tuning.checkpointEntries, CheckpointPeriod: 5 * c.opts.Lease}
+	cfg := server.Config{
+		ClusterID: clusterID, Name: n.name, Functions: c.opts.Functions,
+		Settings: nodeconfig.Settings{
+			LeasePeriod: c.opts.Lease, DiskTimeout: c.opts.Lease, TLogMaxSize: 64 << 10, TLogMaxEntries: 32,
+			RetentionEntries: c.tuning.retainedEntries, CheckpointEntries: c.tuning.checkpointEntries,
+			CheckpointPeriod: 5 * c.opts.Lease, RetentionBytes: nodeconfig.Off,
+		},
+		NodeSettings: nodeconfig.NodeSettings{StoreCache: 256 << 10, NoCompression: true, Reporting: nodeconfig.Off},
+	}
 	for _, other := range c.nodes {
 		cfg.Nodes = append(cfg.Nodes, other.peer())
 	}

@@ -79,7 +79,7 @@ func newTest(t *testing.T) (simtest.Config, func(*testing.T, *simtest.Cluster)) 
 		cfg.TLS = server.TLS{Paths: certs.Paths{CA: ca.CAPath(), Cert: ca.CertPath(cfg.Name), Key: ca.KeyPath(cfg.Name)}, Service: true, ValidateService: true}
 		cfg.InitialAdmin = admin
 		// These times are shorter than their defaults, so that they pass within one seed.
-		cfg.EtcdProgressPeriod = progressPeriod
+		cfg.EtcdProgress = progressPeriod
 		cfg.Limits.ClientStallMS = 3000
 		cfg.HistoryAge = faultTime / 2
 		cfg.DiskTimeout = 3 * leasePeriod
