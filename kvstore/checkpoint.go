@@ -35,7 +35,7 @@ type changes struct{ *memtable }
 // Cleared implements tree.Changes.
 func (c changes) Cleared() []tree.Range {
 	var ranges []tree.Range
-	c.cleared.Scan(func(prefix string, _ prefixTombstone) bool {
+	c.cleared.Ascend("", func(prefix string, _ prefixTombstone) bool {
 		ranges = append(ranges, tree.Range{Lo: prefix, Hi: prefixBound(prefix)})
 		return true
 	})
@@ -60,7 +60,7 @@ func (c changes) Len() int { return c.entries.Len() }
 
 // edits iterates over the entries of a memtable as tree.Edit values.
 type edits struct {
-	iter   memtree.Iterator[entry]
+	iter   memtree.Iterator
 	values valueBlocks
 	more   bool // true while iter is positioned at an entry
 }
@@ -71,7 +71,7 @@ func (e *edits) Next() (tree.Edit, bool) {
 		return tree.Edit{}, false
 	}
 	key := e.iter.Key()
-	c := e.iter.Value()
+	c := entry(e.iter.Value())
 	e.more = e.iter.Next()
 	if c.link() {
 		return tree.Edit{Key: key, Source: string(e.values.of(c))}, true

@@ -33,7 +33,7 @@ type cursor struct {
 // memtableCursor is a position in a memtable.
 type memtableCursor struct {
 	memtable *memtable
-	iter     memtree.Iterator[entry]
+	iter     memtree.Iterator
 	ok       bool
 	key      string
 	entry    entry
@@ -313,7 +313,7 @@ func (t *memtableCursor) load(ok bool) {
 	t.ok = ok
 	if ok {
 		t.key = t.iter.Key()
-		t.entry = t.iter.Value()
+		t.entry = entry(t.iter.Value())
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/tidwall/btree"
 
+	"github.com/openvstorage/arakoon-go/kvstore/internal/sorted"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
@@ -12,15 +13,15 @@ import (
 // scan through such a range records it, and later scans jump over it.
 type emptyRanges struct {
 	// ends maps the first key of each range to its exclusive upper bound. The ranges do not
-	// overlap.
-	ends btree.Map[string, tree.Bound]
+	// overlap. It is nil until the first range is added.
+	ends sorted.Map[string, tree.Bound]
 	// usedAfter is the number of deleted entries that a scan skips before it uses this cache.
 	usedAfter int
 }
 
 // end returns the upper bound of the cached range that contains key, if there is one.
 func (s *emptyRanges) end(key string) (end tree.Bound, inside bool) {
-	if s.ends.Len() == 0 {
+	if s.ends == nil || s.ends.Len() == 0 {
 		return end, false
 	}
 	s.ends.Descend(key, func(_ string, e tree.Bound) bool {
@@ -34,6 +35,9 @@ func (s *emptyRanges) end(key string) (end tree.Bound, inside bool) {
 // add records that the range [from, to) contains no live key, merging it with cached ranges that it
 // overlaps or touches.
 func (s *emptyRanges) add(from string, to tree.Bound) {
+	if s.ends == nil {
+		s.ends = new(btree.Map[string, tree.Bound])
+	}
 	// Clone the keys, so that the cache does not pin the large memory blocks that they point into.
 	from = strings.Clone(from)
 	to.Key = strings.Clone(to.Key)
@@ -63,7 +67,7 @@ func (s *emptyRanges) add(from string, to tree.Bound) {
 // splitAt removes key from the cached range that contains it. It must be called whenever a key is
 // set, or later scans would skip that key.
 func (s *emptyRanges) splitAt(key string) {
-	if s.ends.Len() == 0 {
+	if s.ends == nil || s.ends.Len() == 0 {
 		return
 	}
 	var from string

@@ -1,5 +1,9 @@
 package kvstore
 
+import (
+	"github.com/openvstorage/arakoon-go/kvstore/internal/memtree"
+)
+
 // entry is a memtable's record for one key. It packs flags and the location of the value in the
 // arena into one word without pointers, so that the garbage collector does not have to scan
 // millions of entries. The zero value means that there is no entry.
@@ -64,6 +68,23 @@ func (e entry) resolvedNetKeys() int {
 	default:
 		return 1
 	}
+}
+
+// entryMap is a memtree.Map whose values are entries. The following methods only convert those values.
+type entryMap struct{ memtree.Map }
+
+func (m *entryMap) Get(key string) (entry, bool) {
+	e, found := m.Map.Get(key)
+	return entry(e), found
+}
+
+func (m *entryMap) GetAt(index int) (string, entry, bool) {
+	key, e, found := m.Map.GetAt(index)
+	return key, entry(e), found
+}
+
+func (m *entryMap) Ascend(from string, fn func(string, entry) bool) {
+	m.Map.Ascend(from, func(key string, e uint64) bool { return fn(key, entry(e)) })
 }
 
 // valueBlocks holds the values of a memtable. Blocks are only appended, and bytes that an entry

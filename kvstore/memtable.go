@@ -3,24 +3,7 @@ package kvstore
 import (
 	"strings"
 
-	"github.com/tidwall/btree"
-
 	"github.com/openvstorage/arakoon-go/kvstore/internal/memtree"
-)
-
-// clearedDegree is the degree of the B-tree that holds prefix tombstones. Small nodes perform
-// better, because a write after a view is published must copy every node on its path.
-const clearedDegree = 16
-
-// prefixTombstone marks all keys with a given prefix as deleted in the state underneath its
-// memtable.
-type prefixTombstone struct {
-	hiddenKeys int // number of keys with the prefix in the underlying state
-}
-
-type (
-	entryMap  = memtree.Map[entry]
-	prefixMap = btree.Map[string, prefixTombstone]
 )
 
 // sortedMap is the read-only interface shared by entryMap and prefixMap.
@@ -58,10 +41,6 @@ type memtable struct {
 // lookup reports whether a key exists in the state underneath a memtable.
 type lookup func(key string) (bool, error)
 
-func newMemtable() memtable {
-	return memtable{cleared: *btree.NewMap[string, prefixTombstone](clearedDegree)}
-}
-
 // empty reports whether the memtable has neither entries nor prefix tombstones.
 func (m *memtable) empty() bool { return m.entries.Len() == 0 && m.cleared.Len() == 0 }
 
@@ -73,31 +52,21 @@ func (m *memtable) maxTouchedPages() int { return m.entries.Len() + 2*m.cleared.
 // nodes that they modify.
 func (m *memtable) clone() memtable {
 	s := *m
-	s.entries = m.entries.Clone()
-	s.cleared = prefixMap{}
-	if m.cleared.Len() > 0 {
-		s.cleared = *m.cleared.Copy()
-	}
+	s.entries = entryMap{m.entries.Clone()}
+	s.cleared = m.cleared.clone()
 	return s
 }
 
 // covers reports whether a prefix tombstone hides key in the underlying state.
 func (m *memtable) covers(key string) bool {
-	if m.cleared.Len() == 0 {
-		return false
-	}
 	_, ok := m.covering(key)
 	return ok
 }
 
 // covering returns the prefix of the prefix tombstone that covers key, if there is one.
 func (m *memtable) covering(key string) (prefix string, ok bool) {
-	m.cleared.Descend(key, func(p string, _ prefixTombstone) bool {
-		prefix = p
-		ok = strings.HasPrefix(key, p)
-		return false
-	})
-	return prefix, ok
+	prefix, ok = m.cleared.floor(key)
+	return prefix, ok && strings.HasPrefix(key, prefix)
 }
 
 // adjustCounts updates the memtable's counters for an entry that was added (by = 1) or removed (by
@@ -245,28 +214,4 @@ func ascendPrefix[V any](m sortedMap[V], prefix string, fn func(string, V)) {
 		fn(key, v)
 		return true
 	})
-}
-
-// dropPrefix removes the n keys with the given prefix from m. A few keys are deleted one by one.
-// Otherwise the map is rebuilt without them, because bulk loading sorted keys is ten times faster
-// than deleting them.
-func dropPrefix(m *prefixMap, prefix string, n int) {
-	if n < 100 || n < m.Len()/10 {
-		keys := make([]string, 0, n)
-		ascendPrefix(m, prefix, func(key string, _ prefixTombstone) { keys = append(keys, key) })
-		for _, key := range keys {
-			m.Delete(key)
-		}
-		return
-	}
-	rest := btree.NewMap[string, prefixTombstone](clearedDegree)
-	load := func(key string, v prefixTombstone) bool {
-		rest.Load(key, v)
-		return true
-	}
-	m.Scan(func(key string, v prefixTombstone) bool { return key < prefix && load(key, v) })
-	if end, some := prefixEnd(prefix); some {
-		m.Ascend(end, load)
-	}
-	*m = *rest
 }

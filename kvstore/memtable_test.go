@@ -57,7 +57,7 @@ func inspect(t rapid.TB, what string, l *memtable, below content) content {
 		return true
 	})
 	last := ""
-	l.cleared.Scan(func(prefix string, c prefixTombstone) bool {
+	l.cleared.Ascend("", func(prefix string, c prefixTombstone) bool {
 		n := 0
 		for k := range below {
 			if strings.HasPrefix(k, prefix) {
@@ -207,7 +207,7 @@ func TestCursor_SkipsClearedPrefixes(t *testing.T) {
 func TestDropPrefix_RemovesFewAndManyKeys(t *testing.T) {
 	for seed := range uint64(30) {
 		rng := rand.New(rand.NewPCG(seed, 2))
-		l := newMemtable()
+		var l memtable
 		want := content{}
 		for range rng.IntN(3000) {
 			k := fmt.Sprintf("%c%d", "abc"[rng.IntN(3)], rng.IntN(5000))
@@ -218,7 +218,7 @@ func TestDropPrefix_RemovesFewAndManyKeys(t *testing.T) {
 		n := l.countCleared("b1")
 		dropPrefix(&l.cleared, "b1", n)
 		for k := range want { // any order
-			if _, ok := l.cleared.Get(k); ok == strings.HasPrefix(k, "b1") {
+			if _, ok := l.cleared.tree.Get(k); ok == strings.HasPrefix(k, "b1") {
 				t.Fatalf("seed %d: %q", seed, k)
 			}
 		}

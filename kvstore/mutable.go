@@ -32,13 +32,13 @@ type mutableMemtable struct {
 
 func newMutableMemtable(changes *changefeed.Recorder, opts *Options, work *workCounter) mutableMemtable {
 	knownEmpty := emptyRanges{usedAfter: cmp.Or(opts.SkipsBeforeCaching, skipsBeforeCaching)}
-	return mutableMemtable{memtable: newMemtable(), changes: changes, knownEmpty: knownEmpty, work: work}
+	return mutableMemtable{changes: changes, knownEmpty: knownEmpty, work: work}
 }
 
 // reset starts an empty memtable. It does not reuse memory, because the previous memtable remains
 // in use as the immutable memtable.
 func (m *mutableMemtable) reset() {
-	m.memtable = newMemtable()
+	m.memtable = memtable{}
 	m.published = nil
 	m.arena = arena{}
 }
@@ -161,7 +161,7 @@ func (m *mutableMemtable) setFrom(key, source string) {
 // slot returns a pointer to the entry for key. For a new key the entry is zero, and the caller must
 // overwrite it.
 func (m *mutableMemtable) slot(key string) *entry {
-	return m.entries.Slot(key, m.arena.keys.copyString)
+	return (*entry)(m.entries.Slot(key, m.arena.keys.copyString))
 }
 
 // replace stores e in slot and updates the memtable's counters.

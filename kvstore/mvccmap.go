@@ -271,7 +271,7 @@ func countOver(m *memtable, from, to string, countBelow func(from, to string) in
 		n -= countBelow(max(prefix, from), end)
 		return end < to
 	})
-	return n + m.entries.Sum(from, to, entry.resolvedNetKeys)
+	return n + m.entries.Sum(from, to, func(e uint64) int { return entry(e).resolvedNetKeys() })
 }
 
 // mvccSpace gives updates read and write access to the MVCC store. It implements mvcc.Space and is

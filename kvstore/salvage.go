@@ -112,7 +112,7 @@ func (m *merger) read(copies []layers, within tree.Range) error {
 	// advance consumes the memtable's entries below end, and passes them on if keep is true.
 	advance := func(end tree.Bound, keep bool) error {
 		for ; more && (!end.Some || iter.Key() < end.Key); more = iter.Next() {
-			if e := iter.Value(); keep && !e.deleted() {
+			if e := entry(iter.Value()); keep && !e.deleted() {
 				if err := m.addEntry(copies, iter.Key(), e); err != nil {
 					return err
 				}

@@ -82,7 +82,7 @@ func (t *txn) atomically(u command.Update) command.Result {
 // commit applies the write set to the mutable memtable. Prefix deletions are applied first, so a
 // key that the sequence wrote survives even if a later step deleted its prefix.
 func (t *txn) commit() {
-	t.writeSet.cleared.Scan(func(prefix string, _ prefixTombstone) bool {
+	t.writeSet.cleared.Ascend("", func(prefix string, _ prefixTombstone) bool {
 		t.mutable.clearPrefix(prefix)
 		return true
 	})
@@ -162,7 +162,7 @@ func (t *txn) set(key string, value []byte) {
 	}
 	t.mutable.countWrite(len(key) + len(value))
 	t.writeSet.values = append(t.writeSet.values, value)
-	t.writeSet.entries.Set(key, entryPresent|entryWholeBlock|entry(len(t.writeSet.values)-1)<<blockShift)
+	t.writeSet.entries.Set(key, uint64(entryPresent|entryWholeBlock|entry(len(t.writeSet.values)-1)<<blockShift))
 }
 
 // remove deletes key and reports whether it existed.
@@ -174,7 +174,7 @@ func (t *txn) remove(key string) bool {
 		return false
 	}
 	t.mutable.countWrite(len(key))
-	t.writeSet.entries.Set(key, tombstone)
+	t.writeSet.entries.Set(key, uint64(tombstone))
 	return true
 }
 

@@ -68,7 +68,7 @@ type Claim struct {
 	standing standing // that of conn when the claim last began to wait or grew
 	pool     poolID
 	size     int64          // the amount held, or the amount wanted while entry is set
-	entry    *Entry[*Claim] // non-nil while the claim waits
+	entry    *Entry // non-nil while the claim waits
 
 	transferring  bool
 	transferSince core.Time
@@ -353,11 +353,14 @@ func (c *Controller) dispatch(p *pool) {
 // false if it has stopped at a claim that does not fit.
 func (c *Controller) serve(queue, p *pool) bool {
 	for queue.waiting.Len() > 0 {
-		e := queue.waiting.Next(func(claim *Claim) Skip { return p.overShare(claim.conn, claim.size) })
+		e := queue.waiting.Next(func(value any) Skip {
+claim := value.(*Claim)
+return p.overShare(claim.conn, claim.size)
+})
 		if e == nil {
 			break
 		}
-		claim := e.Value
+		claim := e.Value.(*Claim)
 		if p.held+claim.size > p.capacity {
 			return false
 		}

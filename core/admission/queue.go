@@ -40,27 +40,29 @@ const (
 //
 // Each level uses start-time fair queueing. See Goyal, Vin and Cheng, "Start-time Fair Queueing",
 // SIGCOMM 1996. Connections are ordered by finish time instead.
-type Queue[T any] struct {
-	root           flow[T]
-	oldest, newest *Entry[T]
+//
+// Queue is not generic, because most packages of the server would compile it again for each type of value.
+type Queue struct {
+	root           flow
+	oldest, newest *Entry
 	size           int
 	turns          uint64 // source of flow.order
 }
 
 // Entry is a value in a Queue.
-type Entry[T any] struct {
-	Value T
+type Entry struct {
+	Value any
 
 	cost         int64
-	leaf         *flow[T] // nil once the entry has left the queue
-	prev, next   *Entry[T]
-	older, newer *Entry[T]
+	leaf         *flow // nil once the entry has left the queue
+	prev, next   *Entry
+	older, newer *Entry
 }
 
 // flow is a node of the hierarchy: the root, a client, a class or a connection. A flow is active
 // while it contains an entry.
-type flow[T any] struct {
-	parent *flow[T]
+type flow struct {
+	parent *flow
 	key    flowKey
 	start  int64  // virtual time of the flow's next turn, on the parent's clock
 	order  uint64 // breaks ties in favour of the flow that has waited longest
@@ -73,12 +75,12 @@ type flow[T any] struct {
 	// advances with the first turn of each child. Otherwise all new connections would start at the
 	// same virtual time, and a stream of them would starve the old ones.
 	entrance int64
-	active   flowHeap[T]
-	children map[flowKey]*flow[T]
-	known    []*flow[T] // the values of children, in order of creation
+	active   flowHeap
+	children map[flowKey]*flow
+	known    []*flow // the values of children, in order of creation
 	sweepAt  int        // length of known at which idle children are dropped
 
-	head, tail *Entry[T] // used only by connections
+	head, tail *Entry // used only by connections
 }
 
 type flowKey struct {
@@ -90,19 +92,19 @@ type flowKey struct {
 const maxDebtors = 256
 
 // Len returns the number of entries.
-func (q *Queue[T]) Len() int { return q.size }
+func (q *Queue) Len() int { return q.size }
 
 // Oldest returns the entry that was pushed first, or nil if the queue is empty.
-func (q *Queue[T]) Oldest() *Entry[T] { return q.oldest }
+func (q *Queue) Oldest() *Entry { return q.oldest }
 
 // Newer returns the entry that was pushed after e, or nil.
-func (e *Entry[T]) Newer() *Entry[T] { return e.newer }
+func (e *Entry) Newer() *Entry { return e.newer }
 
 // Push appends a value to its leaf. The cost must be positive, and is charged when the entry is
 // taken.
-func (q *Queue[T]) Push(p Path, cost int64, value T) *Entry[T] {
+func (q *Queue) Push(p Path, cost int64, value any) *Entry {
 	leaf := q.leaf(p)
-	e := &Entry[T]{Value: value, cost: cost, leaf: leaf, prev: leaf.tail, older: q.newest}
+	e := &Entry{Value: value, cost: cost, leaf: leaf, prev: leaf.tail, older: q.newest}
 	if leaf.tail != nil {
 		leaf.tail.next = e
 	} else {
@@ -127,13 +129,13 @@ func (q *Queue[T]) Push(p Path, cost int64, value T) *Entry[T] {
 
 // Next returns the first entry in fair order that skip does not pass over, or nil if there is none.
 // It calls skip only for the heads of leaves. The entry stays in the queue.
-func (q *Queue[T]) Next(skip func(T) Skip) *Entry[T] {
+func (q *Queue) Next(skip func(any) Skip) *Entry {
 	e, _ := q.root.first(skip, SkipClient+1)
 	return e
 }
 
 // first searches the subtree of f, which is passed over as a whole by the given value of Skip.
-func (f *flow[T]) first(skip func(T) Skip, level Skip) (found *Entry[T], verdict Skip) {
+func (f *flow) first(skip func(any) Skip, level Skip) (found *Entry, verdict Skip) {
 	if level == SkipConn {
 		verdict = skip(f.head.Value)
 		if verdict != SkipNothing {
@@ -141,13 +143,13 @@ func (f *flow[T]) first(skip func(T) Skip, level Skip) (found *Entry[T], verdict
 		}
 		return f.head, verdict
 	}
-	var passed []*flow[T]
+	var passed []*flow
 	for len(f.active) > 0 {
 		found, verdict = f.active[0].first(skip, level-1)
 		if found != nil || verdict >= level {
 			break
 		}
-		passed = append(passed, heap.Pop(&f.active).(*flow[T]))
+		passed = append(passed, heap.Pop(&f.active).(*flow))
 	}
 	for _, child := range passed {
 		child.start = max(child.start, f.clock) // a flow saves no credit while it cannot be served
@@ -157,7 +159,7 @@ func (f *flow[T]) first(skip func(T) Skip, level Skip) (found *Entry[T], verdict
 }
 
 // Take removes an entry that is being served, and charges its cost.
-func (q *Queue[T]) Take(e *Entry[T]) {
+func (q *Queue) Take(e *Entry) {
 	q.turns++
 	for f := e.leaf; f.parent != nil; f = f.parent {
 		p := f.parent
@@ -174,7 +176,7 @@ func (q *Queue[T]) Take(e *Entry[T]) {
 }
 
 // Remove removes an entry without charging for it.
-func (q *Queue[T]) Remove(e *Entry[T]) {
+func (q *Queue) Remove(e *Entry) {
 	leaf := e.leaf
 	if e.prev != nil {
 		e.prev.next = e.next
@@ -196,7 +198,7 @@ func (q *Queue[T]) Remove(e *Entry[T]) {
 	} else {
 		q.newest = e.older
 	}
-	*e = Entry[T]{Value: e.Value}
+	*e = Entry{Value: e.Value}
 	q.size--
 	heap.Fix(&leaf.parent.active, leaf.index) // the leaf may have a new head
 	for f := leaf; f.parent != nil && f.head == nil && len(f.active) == 0; f = f.parent {
@@ -206,7 +208,7 @@ func (q *Queue[T]) Remove(e *Entry[T]) {
 
 // Charge adds a cost that was measured after a request had been served. It delays the next turn of
 // the connection, its class and its client.
-func (q *Queue[T]) Charge(p Path, cost int64) {
+func (q *Queue) Charge(p Path, cost int64) {
 	for f := q.leaf(p); f.parent != nil; f = f.parent {
 		parent := f.parent
 		if len(parent.active) == 0 {
@@ -222,20 +224,20 @@ func (q *Queue[T]) Charge(p Path, cost int64) {
 	}
 }
 
-func (q *Queue[T]) leaf(p Path) *flow[T] {
+func (q *Queue) leaf(p Path) *flow {
 	client := q.root.child(flowKey{name: p.Client})
 	class := client.child(flowKey{id: uint64(p.Class)})
 	return class.child(flowKey{id: p.Conn})
 }
 
-func (f *flow[T]) child(key flowKey) *flow[T] {
+func (f *flow) child(key flowKey) *flow {
 	if c := f.children[key]; c != nil {
 		return c
 	}
 	if len(f.known) >= f.sweepAt {
 		f.sweep()
 	}
-	c := &flow[T]{parent: f, key: key, start: f.entrance, index: -1}
+	c := &flow{parent: f, key: key, start: f.entrance, index: -1}
 	f.children[key] = c
 	f.known = append(f.known, c)
 	return c
@@ -243,12 +245,12 @@ func (f *flow[T]) child(key flowKey) *flow[T] {
 
 // sweep drops the idle children whose cost has been paid off, and the oldest of the others if there
 // are too many.
-func (f *flow[T]) sweep() {
+func (f *flow) sweep() {
 	if f.children == nil {
-		f.children = map[flowKey]*flow[T]{}
+		f.children = map[flowKey]*flow{}
 	}
 	surplus := len(f.known) - len(f.active) - maxDebtors
-	f.known = slices.DeleteFunc(f.known, func(c *flow[T]) bool {
+	f.known = slices.DeleteFunc(f.known, func(c *flow) bool {
 		if c.index >= 0 || c.start > f.clock && surplus <= 0 {
 			return false
 		}
@@ -262,7 +264,7 @@ func (f *flow[T]) sweep() {
 // due returns the virtual time by which flows are ordered. For a connection, this is the time at
 // which its next entry would finish. A cheap entry would otherwise wait for one costly entry of
 // every other connection.
-func (f *flow[T]) due() int64 {
+func (f *flow) due() int64 {
 	if f.head == nil {
 		return f.start
 	}
@@ -270,13 +272,13 @@ func (f *flow[T]) due() int64 {
 }
 
 // flowHeap orders active flows by the time of their next turn.
-type flowHeap[T any] []*flow[T]
+type flowHeap []*flow
 
 // Len implements heap.Interface.
-func (h flowHeap[T]) Len() int { return len(h) }
+func (h flowHeap) Len() int { return len(h) }
 
 // Less implements heap.Interface.
-func (h flowHeap[T]) Less(i, j int) bool {
+func (h flowHeap) Less(i, j int) bool {
 	if a, b := h[i].due(), h[j].due(); a != b {
 		return a < b
 	}
@@ -284,21 +286,21 @@ func (h flowHeap[T]) Less(i, j int) bool {
 }
 
 // Swap implements heap.Interface.
-func (h flowHeap[T]) Swap(i, j int) {
+func (h flowHeap) Swap(i, j int) {
 	h[i], h[j] = h[j], h[i]
 	h[i].index = i
 	h[j].index = j
 }
 
 // Push implements heap.Interface.
-func (h *flowHeap[T]) Push(x any) {
-	f := x.(*flow[T])
+func (h *flowHeap) Push(x any) {
+	f := x.(*flow)
 	f.index = len(*h)
 	*h = append(*h, f)
 }
 
 // Pop implements heap.Interface.
-func (h *flowHeap[T]) Pop() any {
+func (h *flowHeap) Pop() any {
 	last := len(*h) - 1
 	f := (*h)[last]
 	(*h)[last] = nil

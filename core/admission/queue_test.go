@@ -7,23 +7,23 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func skipNothing[T any](T) Skip { return SkipNothing }
+func skipNothing(any) Skip { return SkipNothing }
 
 // serve takes n entries, pushes each one again, and returns the total cost served for each path.
-func serve(q *Queue[Path], n int) map[Path]int64 {
+func serve(q *Queue, n int) map[Path]int64 {
 	served := map[Path]int64{}
 	for range n {
 		e := q.Next(skipNothing)
 		cost := e.cost
 		q.Take(e)
-		served[e.Value] += cost
-		q.Push(e.Value, cost, e.Value)
+		served[e.Value.(Path)] += cost
+		q.Push(e.Value.(Path), cost, e.Value)
 	}
 	return served
 }
 
 func TestQueue_SharesAreEqualAtEveryLevel(t *testing.T) {
-	var q Queue[Path]
+	var q Queue
 	lone := Path{Client: "lone"}
 	small := Path{Client: "busy", Class: Small, Conn: 1}
 	large := []Path{{Client: "busy", Class: Large, Conn: 1}, {Client: "busy", Class: Large, Conn: 2}}
@@ -40,15 +40,15 @@ func TestQueue_SharesAreEqualAtEveryLevel(t *testing.T) {
 }
 
 func TestQueue_NewConnectionsDoNotStarveAnOldOne(t *testing.T) {
-	var q Queue[uint64]
-	q.Push(Path{}, 1000, 0)
-	q.Push(Path{}, 1000, 0)
+	var q Queue
+	q.Push(Path{}, 1000, uint64(0))
+	q.Push(Path{}, 1000, uint64(0))
 	served := 0
 	for conn := uint64(1); conn < 20; conn++ {
 		q.Push(Path{Conn: conn}, 1000, conn)
 		e := q.Next(skipNothing)
 		q.Take(e)
-		if e.Value == 0 {
+		if e.Value == uint64(0) {
 			served++
 		}
 	}
@@ -56,7 +56,7 @@ func TestQueue_NewConnectionsDoNotStarveAnOldOne(t *testing.T) {
 }
 
 func TestQueue_WorkThatDelayedNobodyIsNotHeldAgainstAClient(t *testing.T) {
-	var q Queue[Path]
+	var q Queue
 	a, b := Path{Client: "a"}, Path{Client: "b"}
 	for range 1000 {
 		q.Charge(a, 10_000)
@@ -68,12 +68,12 @@ func TestQueue_WorkThatDelayedNobodyIsNotHeldAgainstAClient(t *testing.T) {
 }
 
 func TestQueue_ASkippedFlowSavesNoCredit(t *testing.T) {
-	var q Queue[Path]
+	var q Queue
 	skipped, other := Path{Client: "skipped"}, Path{Client: "other"}
 	q.Push(skipped, 1000, skipped)
 	for range 1000 {
 		q.Push(other, 1000, other)
-		q.Take(q.Next(func(p Path) Skip {
+		q.Take(q.Next(func(p any) Skip {
 			if p == skipped {
 				return SkipClient
 			}
@@ -86,7 +86,7 @@ func TestQueue_ASkippedFlowSavesNoCredit(t *testing.T) {
 }
 
 func TestQueue_ForgetsIdleFlows(t *testing.T) {
-	var q Queue[int]
+	var q Queue
 	for k := range 100_000 {
 		p := Path{Client: fmt.Sprint(k)}
 		q.Take(q.Push(p, 1, k))
@@ -96,7 +96,7 @@ func TestQueue_ForgetsIdleFlows(t *testing.T) {
 }
 
 func TestQueue_ACheapEntryDoesNotWaitForARoundOfCostlyOnes(t *testing.T) {
-	var q Queue[uint64]
+	var q Queue
 	for conn := range uint64(20) {
 		q.Push(Path{Conn: conn}, 1_000_000, conn)
 	}

@@ -45,7 +45,7 @@ type Scheduler[T any] struct {
 	excess map[string]int64
 	// recent holds the cost that was admitted in the current and in the previous period.
 	recent   [2]usage
-	waiting  Queue[waitingUpdate[T]]
+	waiting  Queue // of *waitingUpdate[T]
 	total    Backlog
 	backlogs map[string]Backlog     // by client, only for clients with waiting updates
 	ordered  map[uint64]orderedConn // by connection, only while it has waiting updates
@@ -237,7 +237,7 @@ func (s *Scheduler[T]) Push(u Update, value T) {
 		s.backlogs = map[string]Backlog{}
 		s.ordered = map[uint64]orderedConn{}
 	}
-	w := waitingUpdate[T]{Update: u, class: u.class(s.expectedWork(&u, s.settled)), seen: s.settled, value: value}
+	w := &waitingUpdate[T]{Update: u, class: u.class(s.expectedWork(&u, s.settled)), seen: s.settled, value: value}
 	if u.Ordered {
 		if conn, busy := s.ordered[u.Conn]; busy {
 			w.class = conn.class
@@ -247,7 +247,7 @@ func (s *Scheduler[T]) Push(u Update, value T) {
 		s.shedding.pending = true
 		s.shedding.due = 0
 	}
-	s.count(&w, 1)
+	s.count(w, 1)
 	s.waiting.Push(Path{Client: u.Client, Class: w.class, Conn: u.Conn}, u.cost(), w)
 }
 
@@ -274,11 +274,12 @@ func (s *Scheduler[T]) count(w *waitingUpdate[T], sign int) {
 	}
 }
 
-func (s *Scheduler[T]) first() *Entry[waitingUpdate[T]] {
+func (s *Scheduler[T]) first() *Entry {
 	if s.total.Updates == 0 || s.cost.total >= s.Window {
 		return nil
 	}
-	return s.waiting.Next(func(w waitingUpdate[T]) Skip {
+	return s.waiting.Next(func(value any) Skip {
+		w := value.(*waitingUpdate[T])
 		switch {
 		case s.crowdsOut(w.Client):
 			return SkipClient
@@ -300,7 +301,7 @@ func (s *Scheduler[T]) Next() (value T, t Ticket, ok bool) {
 		return value, t, false
 	}
 	s.waiting.Take(e)
-	w := &e.Value
+	w := e.Value.(*waitingUpdate[T])
 	s.count(w, -1)
 	return w.value, s.admit(&w.Update, w.class, s.expectedWork(&w.Update, w.seen)), true
 }
@@ -314,9 +315,9 @@ func (s *Scheduler[T]) RemoveFunc(remove func(T) bool) {
 func (s *Scheduler[T]) removeFunc(remove func(*waitingUpdate[T]) bool) {
 	for e := s.waiting.Oldest(); e != nil; {
 		next := e.Newer()
-		if remove(&e.Value) {
+		if w := e.Value.(*waitingUpdate[T]); remove(w) {
 			s.waiting.Remove(e)
-			s.count(&e.Value, -1)
+			s.count(w, -1)
 		}
 		e = next
 	}

@@ -1,5 +1,10 @@
 package mvcc
 
+import (
+	"maps"
+	"slices"
+)
+
 // commit writes the buffered changes to space. It performs no reads, so it cannot fail partway.
 func (s *state) commit(space Space, before Counters) {
 	s.counters.Revision = s.revision()
@@ -24,10 +29,9 @@ func (s *state) writeCounters(space Space) {
 }
 
 func (s *state) writeLeases(space Space) {
-	s.leases.Scan(func(id int64, l *Lease) bool {
-		writeLease(space, id, l)
-		return true
-	})
+	for _, id := range slices.Sorted(maps.Keys(s.leases)) {
+		writeLease(space, id, s.leases[id])
+	}
 	s.writeOwners(space)
 }
 

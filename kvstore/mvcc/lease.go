@@ -2,7 +2,7 @@ package mvcc
 
 // lease looks up a lease by ID, taking the request's uncommitted changes into account.
 func (s *state) lease(id int64) (Lease, bool) {
-	if l, changed := s.leases.Get(id); changed && l != nil {
+	if l, changed := s.leases[id]; changed && l != nil {
 		return *l, true
 	} else if changed {
 		return Lease{}, false
@@ -43,7 +43,7 @@ func (s *state) grant(g Grant, owner string) Lease {
 	if g.ID == 0 {
 		l.ID = s.freeLeaseID(l.Serial)
 	}
-	s.leases.Set(l.ID, &l)
+	setIn(&s.leases, l.ID, &l)
 	s.addToOwner(owner, 1)
 	return l
 }
@@ -71,7 +71,7 @@ func (s *state) renew(ref LeaseRef) Lease {
 	l := s.needLease(ref.ID)
 	s.refuse(refuseIf(l.Ref() != ref, ErrLeaseNotFound))
 	l.Renewed = true
-	s.leases.Set(l.ID, &l)
+	setIn(&s.leases, l.ID, &l)
 	return l
 }
 
@@ -91,7 +91,7 @@ func (s *state) addToLease(id, keys, bytes int64) {
 	l.Keys += keys
 	l.Bytes += bytes
 	s.refuse(refuseIf(l.Keys > MaxLeaseKeys || l.Bytes > MaxLeaseBytes, ErrLeaseFull))
-	s.leases.Set(id, &l)
+	setIn(&s.leases, id, &l)
 }
 
 // endLease deletes a lease and its attached keys, in key order.
@@ -106,7 +106,7 @@ func (s *state) endLease(l Lease) Lease {
 		s.record(old, Entry{Key: key})
 	}
 	s.counters.Leases--
-	s.leases.Set(l.ID, nil)
+	setIn(&s.leases, l.ID, nil)
 	s.addToOwner(l.Owner, -1)
 	return l
 }

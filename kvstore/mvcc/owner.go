@@ -1,9 +1,14 @@
 package mvcc
 
+import (
+	"maps"
+	"slices"
+)
+
 // ownedBy returns the number of leases that a user owns, taking the request's uncommitted changes
 // into account.
 func (s *state) ownedBy(owner string) int64 {
-	if n, changed := s.owned.Get(owner); changed {
+	if n, changed := s.owned[owner]; changed {
 		return n
 	}
 	if stored, found := s.get(ownerPrefix + owner); found {
@@ -21,7 +26,7 @@ func (s *state) parseOwned(stored []byte) (n int64) {
 
 func (s *state) addToOwner(owner string, leases int64) {
 	if owner != "" {
-		s.owned.Set(owner, s.ownedBy(owner)+leases)
+		setIn(&s.owned, owner, s.ownedBy(owner)+leases)
 	}
 }
 
@@ -35,16 +40,16 @@ func (s *state) hasShareLeft(owner string) bool {
 }
 
 func (s *state) writeOwners(space Space) {
-	s.owned.Scan(func(owner string, n int64) bool {
+	for _, owner := range slices.Sorted(maps.Keys(s.owned)) {
+		n := s.owned[owner]
 		if n == 0 {
 			space.Delete(ownerPrefix + owner)
-			return true
+			continue
 		}
 		var c codec
 		c.numbers(&n)
 		space.Set(ownerPrefix+owner, c.data)
-		return true
-	})
+	}
 }
 
 // EachOwner calls visit for each user that owns leases, in the order of their names, until visit

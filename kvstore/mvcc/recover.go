@@ -1,10 +1,6 @@
 package mvcc
 
-import (
-	"strings"
-
-	"github.com/tidwall/btree"
-)
+import "strings"
 
 // Leap makes the key space continue at the given revision, which must be above the current one. It
 // deletes the history and marks the revision as compacted, so that every watcher and every read of
@@ -48,17 +44,17 @@ func Mend(space Space) (orphans []string, err error) {
 	n := &s.counters
 	n.Keys = 0
 	n.Leases = 0
-	var leases btree.Map[int64, *Lease]
-	var owned btree.Map[string, int64]
+	leases := map[int64]*Lease{}
+	owned := map[string]int64{}
 	s.eachLease(func(l Lease) bool {
 		l.Keys = 0
 		l.Bytes = 0
-		leases.Set(l.ID, &l)
+		leases[l.ID] = &l
 		n.Leases++
 		n.Grants = max(n.Grants, l.Serial)
 		s.tick(l.GrantedAt)
-		if count, _ := owned.Get(l.Owner); l.Owner != "" {
-			owned.Set(l.Owner, count+1)
+		if l.Owner != "" {
+			owned[l.Owner]++
 		}
 		return true
 	})
@@ -66,7 +62,7 @@ func Mend(space Space) (orphans []string, err error) {
 	s.ascend(currentPrefix, prefixEnd(currentPrefix), func(mapKey string, stored []byte) bool {
 		e := s.parse(mapKey[len(currentPrefix):], stored)
 		n.Revision = max(n.Revision, e.ModRevision)
-		l, leased := leases.Get(e.Lease)
+		l, leased := leases[e.Lease]
 		switch {
 		case leased:
 			l.Keys++

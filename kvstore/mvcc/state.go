@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/tidwall/btree"
+
+	"github.com/openvstorage/arakoon-go/kvstore/internal/sorted"
 )
 
 const unbounded = math.MaxInt64
@@ -31,18 +33,18 @@ type state struct {
 	readBudget   int64 // remaining bytes that the request may read
 	resultBudget int64 // remaining bytes that the request may return
 
-	changes        []*change                  // buffered changes in execution order
-	spareChange    *change                    // unused memory for the next change, or nil
-	changed        btree.Map[string, *change] // see netChanges
-	indexed        int                        // number of changes that changed includes
-	deletes        bool                       // whether changes contains a deletion
-	changeBytes    int64                      // size of the changed keys and their old and new values
-	oldBytes       int64                      // part of changeBytes that the old values account for
-	rewrittenBytes int                        // see maxRewrittenBytes
-	leases         btree.Map[int64, *Lease]   // modified leases, with nil for a deleted lease
-	owned          btree.Map[string, int64]   // modified numbers of leases, by owner
-	dropped        []run                      // history segments to delete because of a compaction
-	trimmed        *run                       // history segment whose old versions are to be deleted, or nil
+	changes        []*change                   // buffered changes in execution order
+	spareChange    *change                     // unused memory for the next change, or nil
+	changed        sorted.Map[string, *change] // nil until netChanges is called
+	indexed        int                         // number of changes that changed includes
+	deletes        bool                        // whether changes contains a deletion
+	changeBytes    int64                       // size of the changed keys and their old and new values
+	oldBytes       int64                       // part of changeBytes that the old values account for
+	rewrittenBytes int                         // see maxRewrittenBytes
+	leases         map[int64]*Lease            // modified leases, with nil for a deleted lease
+	owned          map[string]int64            // modified numbers of leases, by owner
+	dropped        []run                       // history segments to delete because of a compaction
+	trimmed        *run                        // history segment whose old versions are to be deleted, or nil
 
 	staleAttachments []string // map keys to delete from the index of keys by lease
 
@@ -216,16 +218,27 @@ func (s *state) scan(span Span, visit func(version) bool) {
 	}
 }
 
+// setIn sets a key in a map that may still be nil. Most requests change no lease, and need no map.
+func setIn[K comparable, V any](m *map[K]V, key K, value V) {
+	if *m == nil {
+		*m = map[K]V{}
+	}
+	(*m)[key] = value
+}
+
 // netChanges returns the net change of each modified key. The map is built on demand, because most
 // requests never read their own changes.
-func (s *state) netChanges() *btree.Map[string, *change] {
+func (s *state) netChanges() sorted.Map[string, *change] {
+	if s.changed == nil {
+		s.changed = new(btree.Map[string, *change])
+	}
 	for _, c := range s.changes[s.indexed:] {
 		if deletion, again := s.changed.Set(c.new.Key, c); again {
 			s.changed.Set(c.new.Key, &change{old: deletion.old, new: c.new})
 		}
 	}
 	s.indexed = len(s.changes)
-	return &s.changed
+	return s.changed
 }
 
 func (s *state) changesIn(span Span) (own []*change) {

@@ -3,15 +3,15 @@ package memtree
 // Iterator iterates over a Map in either direction. The Map must not be modified while the Iterator
 // is in use. Each positioning method reports whether the Iterator is at an entry. Key, Value, Next
 // and Prev may be called only if it is.
-type Iterator[V any] struct {
-	root *node[V]
-	path []position[V] // inner nodes from the root to the current leaf
-	position[V]
+type Iterator struct {
+	root *node
+	path []position // inner nodes from the root to the current leaf
+	position
 }
 
 // position identifies an entry of a leaf, or a child of an inner node.
-type position[V any] struct {
-	node  *node[V]
+type position struct {
+	node  *node
 	index int
 }
 
@@ -19,11 +19,11 @@ type position[V any] struct {
 const usualHeight = 4
 
 // Iterator returns an unpositioned Iterator over m.
-func (m *Map[V]) Iterator() Iterator[V] { return Iterator[V]{root: m.root} }
+func (m *Map) Iterator() Iterator { return Iterator{root: m.root} }
 
 // Ascend calls fn, in ascending order, for each entry whose key is greater than or equal to from.
 // It stops early if fn returns false.
-func (m *Map[V]) Ascend(from string, fn func(key string, value V) bool) {
+func (m *Map) Ascend(from string, fn func(key string, value uint64) bool) {
 	it := m.Iterator()
 	for ok := it.Seek(from); ok && fn(it.Key(), it.Value()); {
 		ok = it.Next()
@@ -31,13 +31,13 @@ func (m *Map[V]) Ascend(from string, fn func(key string, value V) bool) {
 }
 
 // Key returns the key of the current entry.
-func (it *Iterator[V]) Key() string { return it.node.keys.whole[it.index] }
+func (it *Iterator) Key() string { return it.node.keys.whole[it.index] }
 
 // Value returns the value of the current entry.
-func (it *Iterator[V]) Value() V { return it.node.values[it.index] }
+func (it *Iterator) Value() uint64 { return it.node.values[it.index] }
 
 // Seek moves to the first key that is greater than or equal to key.
-func (it *Iterator[V]) Seek(key string) bool {
+func (it *Iterator) Seek(key string) bool {
 	if it.root == nil {
 		return false
 	}
@@ -50,7 +50,7 @@ func (it *Iterator[V]) Seek(key string) bool {
 }
 
 // Last moves to the last key.
-func (it *Iterator[V]) Last() bool {
+func (it *Iterator) Last() bool {
 	if it.root == nil {
 		return false
 	}
@@ -61,13 +61,13 @@ func (it *Iterator[V]) Last() bool {
 }
 
 // Next moves to the next key.
-func (it *Iterator[V]) Next() bool {
+func (it *Iterator) Next() bool {
 	it.index++
 	return it.index < len(it.node.values) || it.leaveLeaf(up)
 }
 
 // Prev moves to the previous key.
-func (it *Iterator[V]) Prev() bool {
+func (it *Iterator) Prev() bool {
 	it.index--
 	return it.index >= 0 || it.leaveLeaf(down)
 }
@@ -80,7 +80,7 @@ const (
 
 // leaveLeaf moves to the nearest entry of the adjacent leaf in the given direction. It returns
 // false if there is no such leaf.
-func (it *Iterator[V]) leaveLeaf(direction int) bool {
+func (it *Iterator) leaveLeaf(direction int) bool {
 	for len(it.path) > 0 {
 		it.position = it.path[len(it.path)-1]
 		it.path = it.path[:len(it.path)-1]
@@ -95,7 +95,7 @@ func (it *Iterator[V]) leaveLeaf(direction int) bool {
 
 // enterLeaf descends from the current node to the first entry of its subtree, or to the last entry
 // if direction is down.
-func (it *Iterator[V]) enterLeaf(direction int) {
+func (it *Iterator) enterLeaf(direction int) {
 	begin := func(length int) int {
 		if direction == up {
 			return 0
@@ -109,10 +109,10 @@ func (it *Iterator[V]) enterLeaf(direction int) {
 }
 
 // enter descends to the given child of the current node.
-func (it *Iterator[V]) enter(child int) {
+func (it *Iterator) enter(child int) {
 	if it.path == nil {
-		it.path = make([]position[V], 0, usualHeight)
+		it.path = make([]position, 0, usualHeight)
 	}
-	it.path = append(it.path, position[V]{it.node, child})
+	it.path = append(it.path, position{it.node, child})
 	it.node = it.node.children[child]
 }

@@ -16,12 +16,12 @@ import (
 
 type pair struct {
 	key   string
-	value int
+	value uint64
 }
 
 // modelled is a Map, and a sorted list with the entries that it must have.
 type modelled struct {
-	Map[int]
+	Map
 	want []pair
 }
 
@@ -29,7 +29,7 @@ func (m *modelled) find(key string) (int, bool) {
 	return slices.BinarySearchFunc(m.want, key, func(p pair, key string) int { return strings.Compare(p.key, key) })
 }
 
-func (m *modelled) set(t *rapid.T, key string, value int) {
+func (m *modelled) set(t *rapid.T, key string, value uint64) {
 	i, found := m.find(key)
 	if !found {
 		m.want = slices.Insert(m.want, i, pair{key: key})
@@ -51,7 +51,7 @@ func (m *modelled) remove(from string, count int) {
 // checkWalks walks over all entries, up and down.
 func (m *modelled) checkWalks(t *rapid.T) {
 	var ascending, descending []pair
-	m.Ascend("", func(key string, value int) bool { ascending = append(ascending, pair{key, value}); return true })
+	m.Ascend("", func(key string, value uint64) bool { ascending = append(ascending, pair{key, value}); return true })
 	it := m.Iterator()
 	for ok := it.Last(); ok; ok = it.Prev() {
 		descending = append(descending, pair{it.Key(), it.Value()})
@@ -62,7 +62,7 @@ func (m *modelled) checkWalks(t *rapid.T) {
 	}
 }
 
-func weight(value int) int { return value%3 - 1 }
+func weight(value uint64) int { return int(value%3) - 1 }
 
 func (m *modelled) checkSum(t *rapid.T, from, to string) {
 	first, _ := m.find(from)
@@ -124,13 +124,13 @@ func TestMap_AndItsClonesAgreeWithSortedLists(t *testing.T) {
 		t.Repeat(map[string]func(*rapid.T){
 			"set": func(t *rapid.T) {
 				for range amount.Draw(t, "keys") {
-					m.set(t, randomKey(rng), rng.Int())
+					m.set(t, randomKey(rng), rng.Uint64())
 				}
 			},
 			"set in order": func(t *rapid.T) {
 				prefix := randomKey(rng)
 				for i := range amount.Draw(t, "keys") {
-					m.set(t, fmt.Sprintf("%s%04d", prefix, i), rng.Int())
+					m.set(t, fmt.Sprintf("%s%04d", prefix, i), rng.Uint64())
 				}
 			},
 			"remove": func(t *rapid.T) { m.remove(randomKey(rng), amount.Draw(t, "keys")) },
@@ -157,7 +157,7 @@ func TestMap_MemoryPerKeyIsBounded(t *testing.T) {
 	for i := range keys {
 		keys[i] = fmt.Sprintf("%08d", i)
 	}
-	var m Map[uint64]
+	var m Map
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	for _, key := range keys {
@@ -168,25 +168,25 @@ func TestMap_MemoryPerKeyIsBounded(t *testing.T) {
 }
 
 func TestSum_VisitsFewEntriesAfterAWrite(t *testing.T) {
-	var m Map[int]
+	var m Map
 	for i := range 10_000 {
-		m.Set(fmt.Sprintf("%05d", i), 1)
+		m.Set(fmt.Sprintf("%05d", i), 2)
 	}
 	visited := 0
-	count := func(value int) int {
+	count := func(value uint64) int {
 		visited++
-		return value
+		return int(value) - 1
 	}
 	require.Equal(t, 9000, m.Sum("00500", "09500", count))
 	m.Clone()
-	m.Set("05000", -1)
+	m.Set("05000", 0)
 	visited = 0
 	require.Equal(t, 8998, m.Sum("00500", "09500", count))
 	require.LessOrEqual(t, visited, 3*maxKeys)
 }
 
 func TestSum_OfACloneRunsBesideWrites(t *testing.T) {
-	var m Map[int]
+	var m Map
 	var readers sync.WaitGroup
 	for i := range 2000 {
 		m.Set(fmt.Sprintf("%05d", i*7%2000), 2)

@@ -13,10 +13,10 @@ type owner struct{ _ byte }
 // node is either a leaf, with one value per key, or an inner node, with one more child than it has
 // keys. In an inner node, key i is greater than all keys under child i, and less than or equal to
 // all keys under child i+1. No node in a tree is empty.
-type node[V any] struct {
+type node struct {
 	keys     *keys
-	children []*node[V] // nil in a leaf
-	values   []V
+	children []*node // nil in a leaf
+	values   []uint64
 	size     int32 // number of entries in the subtree
 	// cachedSum is twice the total weight of the subtree plus one, or 0 if it is unknown (see Map.Sum).
 	cachedSum atomic.Int32
@@ -25,10 +25,10 @@ type node[V any] struct {
 
 // newLeaf returns a leaf that holds a copy of values. The node and its value array share a single
 // allocation.
-func newLeaf[V any](o *owner, k *keys, values []V) *node[V] {
+func newLeaf(o *owner, k *keys, values []uint64) *node {
 	n := new(struct {
-		node[V]
-		array [maxKeys]V
+		node
+		array [maxKeys]uint64
 	})
 	n.keys = k
 	n.values = append(n.array[:0], values...)
@@ -38,10 +38,10 @@ func newLeaf[V any](o *owner, k *keys, values []V) *node[V] {
 }
 
 // newInner is like newLeaf, but returns an inner node.
-func newInner[V any](o *owner, k *keys, children []*node[V], size int32) *node[V] {
+func newInner(o *owner, k *keys, children []*node, size int32) *node {
 	n := new(struct {
-		node[V]
-		array [maxKeys + 1]*node[V]
+		node
+		array [maxKeys + 1]*node
 	})
 	n.keys = k
 	n.children = append(n.array[:0], children...)
@@ -50,11 +50,11 @@ func newInner[V any](o *owner, k *keys, children []*node[V], size int32) *node[V
 	return &n.node
 }
 
-func (n *node[V]) leaf() bool { return n.children == nil }
-func (n *node[V]) full() bool { return n.keys.count == maxKeys }
+func (n *node) leaf() bool { return n.children == nil }
+func (n *node) full() bool { return n.keys.count == maxKeys }
 
 // childFor returns the index of the child whose subtree covers key.
-func (n *node[V]) childFor(key string) int {
+func (n *node) childFor(key string) int {
 	i, found := n.keys.search(key)
 	if found {
 		i++
@@ -63,7 +63,7 @@ func (n *node[V]) childFor(key string) int {
 }
 
 // ownedBy returns n if it is owned by o, and otherwise a copy of n that is owned by o.
-func (n *node[V]) ownedBy(o *owner) *node[V] {
+func (n *node) ownedBy(o *owner) *node {
 	switch {
 	case n.owner == o:
 		return n
@@ -78,7 +78,7 @@ func (n *node[V]) ownedBy(o *owner) *node[V] {
 // ownedBy.
 
 // ownChild returns child i for modification, copying it first if it is shared.
-func (n *node[V]) ownChild(i int) *node[V] {
+func (n *node) ownChild(i int) *node {
 	if n.children[i].owner != n.owner {
 		n.children[i] = n.children[i].ownedBy(n.owner)
 	}
@@ -86,7 +86,7 @@ func (n *node[V]) ownChild(i int) *node[V] {
 }
 
 // ownKeys returns the node's keys for modification, copying them first if they are shared.
-func (n *node[V]) ownKeys() *keys {
+func (n *node) ownKeys() *keys {
 	if n.keys.owner != n.owner {
 		n.keys = new(*n.keys)
 		n.keys.owner = n.owner
@@ -96,7 +96,7 @@ func (n *node[V]) ownKeys() *keys {
 
 // slot implements Map.Slot for the subtree of n, which must not be full. It splits full nodes on
 // the way down, so that a split never has to propagate upwards.
-func (n *node[V]) slot(key string, keep func(string) string) (value *V, added bool) {
+func (n *node) slot(key string, keep func(string) string) (value *uint64, added bool) {
 	n.forgetSum()
 	if n.leaf() {
 		return n.slotInLeaf(key, keep)
@@ -113,10 +113,10 @@ func (n *node[V]) slot(key string, keep func(string) string) (value *V, added bo
 	return value, added
 }
 
-func (n *node[V]) slotInLeaf(key string, keep func(string) string) (value *V, added bool) {
+func (n *node) slotInLeaf(key string, keep func(string) string) (value *uint64, added bool) {
 	i, found := n.keys.search(key)
 	if !found {
-		var zero V
+		var zero uint64
 		n.ownKeys().insert(i, keep(key))
 		n.values = slices.Insert(n.values, i, zero)
 		n.size++
@@ -125,14 +125,14 @@ func (n *node[V]) slotInLeaf(key string, keep func(string) string) (value *V, ad
 }
 
 // splitChild moves the upper half of child i into a new child at index i+1.
-func (n *node[V]) splitChild(i int) {
+func (n *node) splitChild(i int) {
 	const half = maxKeys / 2
 	left := n.ownChild(i)
 	left.forgetSum()
 	upper := new(*left.ownKeys())
 	n.ownKeys().insert(i, upper.whole[half])
 	left.keys.keepOnly(0, half)
-	var right *node[V]
+	var right *node
 	if left.leaf() {
 		upper.keepOnly(half, maxKeys)
 		right = newLeaf(n.owner, upper, left.values[half:])
@@ -146,7 +146,7 @@ func (n *node[V]) splitChild(i int) {
 	n.children = slices.Insert(n.children, i+1, right)
 }
 
-func sizeOf[V any](nodes []*node[V]) (size int32) {
+func sizeOf(nodes []*node) (size int32) {
 	for _, n := range nodes {
 		size += n.size
 	}
@@ -154,7 +154,7 @@ func sizeOf[V any](nodes []*node[V]) (size int32) {
 }
 
 // remove implements Map.Remove for the subtree of n. It returns the number of entries removed.
-func (n *node[V]) remove(from string, count int) (removed int) {
+func (n *node) remove(from string, count int) (removed int) {
 	n.forgetSum()
 	if n.leaf() {
 		i, _ := n.keys.search(from)
@@ -168,7 +168,7 @@ func (n *node[V]) remove(from string, count int) (removed int) {
 	return removed
 }
 
-func (n *node[V]) removeFromChildren(from string, count int) (removed int) {
+func (n *node) removeFromChildren(from string, count int) (removed int) {
 	for i := n.childFor(from); i < len(n.children) && removed < count; {
 		removed += n.ownChild(i).remove(from, count-removed)
 		if n.children[i].size > 0 {

@@ -5,7 +5,7 @@ package memtree
 //
 // Nodes remember their totals until they are modified, so a repeated call takes logarithmic time. Sum
 // counts as a read: it may run concurrently with other reads.
-func (m *Map[V]) Sum(from, to string, weight func(V) int) int {
+func (m *Map) Sum(from, to string, weight func(uint64) int) int {
 	if m.root == nil || from >= to {
 		return 0
 	}
@@ -13,7 +13,7 @@ func (m *Map[V]) Sum(from, to string, weight func(V) int) int {
 }
 
 // sumBetween implements Sum for the subtree of n. A nil bound is outside of the subtree.
-func (n *node[V]) sumBetween(from, to *string, weight func(V) int) (sum int) {
+func (n *node) sumBetween(from, to *string, weight func(uint64) int) (sum int) {
 	whole := from == nil && to == nil
 	if cached := n.cachedSum.Load(); whole && cached != 0 {
 		return int(cached >> 1)
@@ -29,7 +29,7 @@ func (n *node[V]) sumBetween(from, to *string, weight func(V) int) (sum int) {
 	return sum
 }
 
-func (n *node[V]) sumValues(from, to *string, weight func(V) int) (sum int) {
+func (n *node) sumValues(from, to *string, weight func(uint64) int) (sum int) {
 	first, end := 0, len(n.values)
 	if from != nil {
 		first, _ = n.keys.search(*from)
@@ -43,7 +43,7 @@ func (n *node[V]) sumValues(from, to *string, weight func(V) int) (sum int) {
 	return sum
 }
 
-func (n *node[V]) sumChildren(from, to *string, weight func(V) int) (sum int) {
+func (n *node) sumChildren(from, to *string, weight func(uint64) int) (sum int) {
 	first, last := 0, len(n.children)-1
 	if from != nil {
 		first = n.childFor(*from)
@@ -59,7 +59,7 @@ func (n *node[V]) sumChildren(from, to *string, weight func(V) int) (sum int) {
 }
 
 // forgetSum must be called on every node whose subtree is about to change.
-func (n *node[V]) forgetSum() {
+func (n *node) forgetSum() {
 	if n.cachedSum.Load() != 0 {
 		n.cachedSum.Store(0)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/admission"
+	"github.com/openvstorage/arakoon-go/kvstore/internal/sorted"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
@@ -41,7 +42,7 @@ type lease struct {
 	restartNumber uint64
 	// revokedIn is at least the latest instance in which this node has proposed to revoke the lease.
 	revokedIn core.Instance
-	queued    *admission.Entry[*lease] // nil unless the lease is in leases.overdue
+	queued    *admission.Entry // nil unless the lease is in leases.overdue
 }
 
 // restartState describes the most recent reset of all lease deadlines, which happens when this node
@@ -74,19 +75,19 @@ func (l *lease) remaining(now core.Time) time.Duration {
 // leases tracks all leases in the MVCC store and their deadlines. The deadlines are meaningful only
 // after the restart method has initialized them.
 type leases struct {
-	byID btree.Map[int64, *lease]
+	byID sorted.Map[int64, *lease]
 	// byDeadline orders the leases by deadline. After the deadlines are reset, a lease is missing
 	// until its deadline has been recomputed. It is also missing while it is in overdue.
-	byDeadline *btree.BTreeG[*lease]
+	byDeadline sorted.Items[*lease]
 	// overdue holds the leases that wait for their turn to expire. In the order of their deadlines, the
 	// large leases of one user would delay the release of another user's lock.
-	overdue         *admission.Queue[*lease]
+	overdue         *admission.Queue
 	deferLargeUntil core.Time     // see core.LeaderTasks.DeferCostly
 	lastRevoke      core.Instance // latest instance in which this node has proposed to revoke any lease
 	lastRestart     restartState
 	// toRenew holds the IDs of the leases whose first keep-alive has not been recorded in the log
 	// yet.
-	toRenew btree.Set[int64]
+	toRenew sorted.Set
 	// expiring holds the leases that the master has proposed to expire in the current ballot.
 	expiring  map[mvcc.LeaseRef]bool
 	unrenewed int
@@ -97,8 +98,13 @@ type leases struct {
 
 func newLeases() leases {
 	sooner := func(a, b *lease) bool { return compareDeadlines(a, b) < 0 }
-	return leases{byDeadline: btree.NewBTreeGOptions(sooner, btree.Options{NoLocks: true}),
-		overdue: new(admission.Queue[*lease]), expiring: map[mvcc.LeaseRef]bool{}}
+	return leases{
+		byID:       new(btree.Map[int64, *lease]),
+		byDeadline: btree.NewBTreeGOptions(sooner, btree.Options{NoLocks: true}),
+		overdue:    new(admission.Queue),
+		toRenew:    new(btree.Set[int64]),
+		expiring:   map[mvcc.LeaseRef]bool{},
+	}
 }
 
 // reset drops all leases. It keeps the records of the updates that this node has proposed, because
@@ -183,7 +189,7 @@ func (ls *leases) restart(now core.Time, clock int64) {
 	ls.tickAt = now.Add(tickPeriod)
 	ls.toRenew.Clear() // pending keep-alives will be retried
 	ls.byDeadline.Clear()
-	ls.overdue = new(admission.Queue[*lease])
+	ls.overdue = new(admission.Queue)
 	ls.lastRestart = restartState{number: ls.lastRestart.number + 1, began: now, clock: clock, sweeping: true, next: math.MinInt64}
 	ls.sweep()
 }
@@ -277,8 +283,8 @@ func (l *lease) class() admission.Class {
 	return admission.Small
 }
 
-func skipLarge(l *lease) admission.Skip {
-	if l.class() == admission.Large {
+func skipLarge(l any) admission.Skip {
+	if l.(*lease).class() == admission.Large {
 		return admission.SkipClass
 	}
 	return admission.SkipNothing
@@ -324,11 +330,11 @@ func (ls *leases) expire(now core.Time) (refs []mvcc.LeaseRef) {
 	}
 	skip := skipLarge
 	if now >= ls.deferLargeUntil {
-		skip = func(*lease) admission.Skip { return admission.SkipNothing }
+		skip = func(any) admission.Skip { return admission.SkipNothing }
 	}
 	var keys, bytes int64
 	for e := ls.overdue.Next(skip); e != nil && len(refs) < maxLeasesPerBatch; e = ls.overdue.Next(skip) {
-		l := e.Value
+		l := e.Value.(*lease)
 		keys += l.Keys
 		bytes += l.Bytes
 		if len(refs) > 0 && (keys > maxExpiringKeys || bytes > maxExpiringBytes) {

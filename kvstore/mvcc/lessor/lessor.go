@@ -2,10 +2,10 @@ package lessor
 
 import (
 	"encoding/binary"
+	"maps"
 	"math"
+	"slices"
 	"time"
-
-	"github.com/tidwall/btree"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
@@ -32,8 +32,8 @@ type Lessor struct {
 
 // notes accumulates the changes that have been applied since the last call to Observe.
 type notes struct {
-	leases   btree.Map[int64, mvcc.Lease]
-	counters mvcc.Counters // latest counters of the key space, or zero if it has not changed
+	leases   map[int64]mvcc.Lease // nil if no lease has changed
+	counters mvcc.Counters        // latest counters of the key space, or zero if it has not changed
 	// sizeTarget is the revision at which to compact to bring the history within Retention.Bytes,
 	// or 0 if no such compaction is needed.
 	sizeTarget int64
@@ -46,7 +46,12 @@ func New(r Retention, policy func() uint64) *Lessor {
 }
 
 // NoteLease records that a lease was written. A zero Serial means that the lease was deleted.
-func (le *Lessor) NoteLease(l mvcc.Lease) { le.notes.leases.Set(l.ID, l) }
+func (le *Lessor) NoteLease(l mvcc.Lease) {
+	if le.notes.leases == nil {
+		le.notes.leases = map[int64]mvcc.Lease{}
+	}
+	le.notes.leases[l.ID] = l
+}
 
 // NoteState records the counters of the key space. It must be called after applying an instance
 // that modified the key space. It returns mvcc.ErrUnreadable if a read fails.
@@ -85,10 +90,9 @@ func (le *Lessor) Observe(now core.Time) {
 		return
 	}
 	le.counters = le.notes.counters
-	le.notes.leases.Scan(func(_ int64, l mvcc.Lease) bool {
-		le.leases.observe(now, l)
-		return true
-	})
+	for _, id := range slices.Sorted(maps.Keys(le.notes.leases)) {
+		le.leases.observe(now, le.notes.leases[id])
+	}
 	le.compaction.observe(now, le.counters, le.notes.sizeTarget)
 	le.notes = notes{}
 }
