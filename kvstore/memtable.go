@@ -1,10 +1,6 @@
 package kvstore
 
-import (
-	"strings"
-
-	"github.com/openvstorage/arakoon-go/kvstore/internal/memtree"
-)
+import "strings"
 
 // sortedMap is the read-only interface shared by entryMap and prefixMap.
 type sortedMap[V any] interface {

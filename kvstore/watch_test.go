@@ -91,7 +91,7 @@ func TestChangeFeed_AWatchersCopyIsExact(t *testing.T) {
 			batches, more := w.next(t, maxBytes)
 			for _, b := range batches {
 				if copied.Apply(b) {
-					require.Equal(t, states[core.Instance(b.Place.Instance)], copied.Entries, "seed %d, %v", seed, b.Place)
+					require.Equal(t, states[core.Instance(b.ResumeToken.Instance)], copied.Entries, "seed %d, %v", seed, b.ResumeToken)
 				}
 			}
 			return more

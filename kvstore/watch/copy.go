@@ -9,22 +9,22 @@ import (
 // batches of a watch. The zero Copy is ready to use with a watch that starts from the zero
 // ResumeToken. A Copy is not safe for concurrent use.
 type Copy struct {
-	// Entries holds the keys and values under the prefix, as of the position in the Place field. It
+	// Entries holds the keys and values under the prefix, as of ResumeToken. It
 	// is nil until the initial contents have been received completely. If the server sends the
-	// contents again, Entries and Place keep their old values until that transfer completes.
+	// contents again, Entries and ResumeToken keep their old values until that transfer completes.
 	Entries map[string][]byte
-	// Place is the resume token that corresponds to Entries. A watch that starts from it continues
+	// ResumeToken is the position of Entries in the log. A watch that starts from it continues
 	// with the next change.
-	Place ResumeToken
+	ResumeToken ResumeToken
 
 	arriving map[string][]byte // entries received so far in an incomplete transfer of the contents
 }
 
 // Apply applies the next batch of the watch, and reports whether Entries was modified or replaced.
 func (c *Copy) Apply(b Batch) (changed bool) {
-	if !b.Content && !b.Place.Partial {
+	if !b.Content && !b.ResumeToken.Partial {
 		// Only a batch with contents completes a transfer. If a transfer is still in progress, its watch
-		// has ended, and b is from a new watch that has resumed from c.Place. Completing the transfer
+		// has ended, and b is from a new watch that has resumed from c.ResumeToken. Completing the transfer
 		// with b would drop the entries that had not arrived yet.
 		c.arriving = nil
 	}
@@ -33,16 +33,16 @@ func (c *Copy) Apply(b Batch) (changed bool) {
 	}
 	if c.arriving == nil {
 		apply(c.Entries, b.Changes)
-		c.Place = b.Place
+		c.ResumeToken = b.ResumeToken
 		return len(b.Changes) > 0
 	}
 	apply(c.arriving, b.Changes)
-	if !b.Place.Partial {
+	if !b.ResumeToken.Partial {
 		c.Entries = c.arriving
-		c.Place = b.Place
+		c.ResumeToken = b.ResumeToken
 		c.arriving = nil
 	}
-	return !b.Place.Partial
+	return !b.ResumeToken.Partial
 }
 
 func apply(entries map[string][]byte, changes []Change) {

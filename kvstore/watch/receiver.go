@@ -4,11 +4,11 @@ package watch
 // the prefix's contents, or only a new resume token.
 //
 // Applying all batches in order yields the exact contents of the prefix as of the resume token
-// Place. While Place.Partial is set, this holds only up to the last key of the contents received so
+// ResumeToken. While ResumeToken.Partial is set, this holds only up to the last key of the contents received so
 // far.
 type Batch struct {
-	// Place is the resume token from which a new watch continues after this batch.
-	Place ResumeToken
+	// ResumeToken is the position from which a new watch continues after this batch.
+	ResumeToken ResumeToken
 	// Reset indicates that the contents of the prefix are being sent from the start. The receiver
 	// must discard its state before applying this batch. Reset is set on the first batch of a
 	// watch, unless the watch was able to resume from its token.
@@ -66,7 +66,7 @@ func (r *Receiver) Receive(message []byte) (batches []Batch, err error) {
 		}
 		r.token = p.Token
 		r.gathered = nil
-		batches = append(batches, Batch{Place: p.Token, Reset: p.Reset, Content: p.Content, Changes: changes})
+		batches = append(batches, Batch{ResumeToken: p.Token, Reset: p.Reset, Content: p.Content, Changes: changes})
 	}
 	return batches, nil
 }

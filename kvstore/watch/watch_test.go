@@ -34,7 +34,7 @@ func TestReceiver_DropsAnUnfinishedBatch(t *testing.T) {
 	wants := func(r *Receiver, p Part) {
 		batches, err := r.Receive(AppendPart(nil, p))
 		require.NoError(t, err)
-		require.Equal(t, []Batch{{Place: p.Token, Reset: p.Reset, Changes: []Change{{Set, "key", []byte("value")}}}}, batches)
+		require.Equal(t, []Batch{{ResumeToken: p.Token, Reset: p.Reset, Changes: []Change{{Set, "key", []byte("value")}}}}, batches)
 	}
 	wants(begin(), Part{Token: at(2), Changes: change[4:]})
 	wants(begin(), Part{Token: ResumeToken{Cluster: [16]byte{8}}, Reset: true, Changes: change})
@@ -48,24 +48,24 @@ func TestReceiver_DropsAnUnfinishedBatch(t *testing.T) {
 func TestCopy_ShowsNoContentThatIsIncomplete(t *testing.T) {
 	var c Copy
 	set := func(key string) []Change { return []Change{{Set, key, []byte{}}} }
-	require.True(t, c.Apply(Batch{Place: at(1), Reset: true, Changes: set("old")}))
-	require.False(t, c.Apply(Batch{Place: at(2)}))
-	require.False(t, c.Apply(Batch{Place: ResumeToken{Instance: 3, Partial: true}, Reset: true, Changes: set("a")}))
+	require.True(t, c.Apply(Batch{ResumeToken: at(1), Reset: true, Changes: set("old")}))
+	require.False(t, c.Apply(Batch{ResumeToken: at(2)}))
+	require.False(t, c.Apply(Batch{ResumeToken: ResumeToken{Instance: 3, Partial: true}, Reset: true, Changes: set("a")}))
 	require.Equal(t, map[string][]byte{"old": {}}, c.Entries)
-	require.Equal(t, at(2), c.Place)
-	require.True(t, c.Apply(Batch{Place: at(4), Content: true, Changes: set("b")}))
+	require.Equal(t, at(2), c.ResumeToken)
+	require.True(t, c.Apply(Batch{ResumeToken: at(4), Content: true, Changes: set("b")}))
 	require.Equal(t, map[string][]byte{"a": {}, "b": {}}, c.Entries)
 }
 
 func TestCopy_ResumesFromItsTokenAfterAnInterruptedTransfer(t *testing.T) {
-	c := Copy{Entries: map[string][]byte{"a": nil, "b": nil}, Place: at(2)}
-	firstPage := Batch{Place: ResumeToken{Instance: 9, Partial: true}, Reset: true, Content: true, Changes: []Change{{Set, "a", nil}}}
+	c := Copy{Entries: map[string][]byte{"a": nil, "b": nil}, ResumeToken: at(2)}
+	firstPage := Batch{ResumeToken: ResumeToken{Instance: 9, Partial: true}, Reset: true, Content: true, Changes: []Change{{Set, "a", nil}}}
 	require.False(t, c.Apply(firstPage))
 
-	// Another node still has the changes after c.Place, and sends no reset.
-	require.True(t, c.Apply(Batch{Place: at(3), Changes: []Change{{Set, "c", nil}}}))
+	// Another node still has the changes after c.ResumeToken, and sends no reset.
+	require.True(t, c.Apply(Batch{ResumeToken: at(3), Changes: []Change{{Set, "c", nil}}}))
 	require.Equal(t, map[string][]byte{"a": nil, "b": nil, "c": nil}, c.Entries)
-	require.Equal(t, at(3), c.Place)
+	require.Equal(t, at(3), c.ResumeToken)
 }
 
 func FuzzReceive(f *testing.F) {

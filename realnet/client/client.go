@@ -66,15 +66,15 @@ type Config struct {
 	// pending reads are retried, and new updates use another connection. If zero,
 	// DefaultStallTimeout is used.
 	StallTimeout time.Duration
-	// AnswerTimeout limits the wait for the response to an update, even if the context has a later
+	// ResponseTimeout limits the wait for the response to an update, even if the context has a later
 	// deadline. An update that was sent and then times out fails with ErrOutcomeUnknown. Large
 	// updates are allowed one extra second per 128 KiB. The Admin calls DropMaster, FlushStore and Members
-	// wait up to 20 times AnswerTimeout.
+	// wait up to 20 times ResponseTimeout.
 	//
 	// A master responds within three disk timeouts to an update that it has accepted. If zero,
-	// DefaultAnswerTimeout is used, which is sufficient unless the lease period or the option
+	// DefaultResponseTimeout is used, which is sufficient unless the lease period or the option
 	// disk_timeout exceeds 10 seconds.
-	AnswerTimeout time.Duration
+	ResponseTimeout time.Duration
 	// PageTimeout limits how long Scan and ScanKeys wait for each page. If zero, only their context
 	// limits the wait.
 	PageTimeout time.Duration
@@ -117,12 +117,12 @@ type Node struct {
 
 // Default values for the fields of [Config].
 const (
-	DefaultDialTimeout   = time.Second
-	DefaultProbeDelay    = 200 * time.Millisecond
-	DefaultStallTimeout  = 3 * time.Second
-	DefaultAnswerTimeout = 30 * time.Second
-	DefaultMembersPeriod = time.Second
-	DefaultConnections   = 4
+	DefaultDialTimeout     = time.Second
+	DefaultProbeDelay      = 200 * time.Millisecond
+	DefaultStallTimeout    = 3 * time.Second
+	DefaultResponseTimeout = 30 * time.Second
+	DefaultMembersPeriod   = time.Second
+	DefaultConnections     = 4
 )
 
 // Client is a client for an Arakoon cluster. It manages connections to the nodes and routes each
@@ -170,8 +170,8 @@ func New(cfg Config) (*Client, error) {
 	if cfg.StallTimeout <= 0 {
 		cfg.StallTimeout = DefaultStallTimeout
 	}
-	if cfg.AnswerTimeout <= 0 {
-		cfg.AnswerTimeout = DefaultAnswerTimeout
+	if cfg.ResponseTimeout <= 0 {
+		cfg.ResponseTimeout = DefaultResponseTimeout
 	}
 	if cfg.MembersPeriod <= 0 {
 		cfg.MembersPeriod = DefaultMembersPeriod

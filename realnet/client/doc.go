@@ -32,7 +32,7 @@
 // the master automatically and follows it when it changes. While there is no master, the Client
 // retries with increasing delays until one is elected or the context is done. Give every call a
 // deadline, because a call without one blocks for as long as the cluster is down. Once an update
-// has been sent, the wait for its response is also limited by [Config.AnswerTimeout].
+// has been sent, the wait for its response is also limited by [Config.ResponseTimeout].
 //
 // If the master is silent for [Config.ProbeDelay], the Client asks the nodes who the master is. It
 // keeps waiting for a master that is only slow, and leaves a frozen or partitioned master as soon as

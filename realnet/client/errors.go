@@ -136,8 +136,8 @@ func (e *Error) Error() string {
 	return b.String()
 }
 
-// Answered reports whether any node responded during the call, even if only with an error.
-func (e *Error) Answered() bool {
+// Responded reports whether any node responded during the call, even if only with an error.
+func (e *Error) Responded() bool {
 	return e.Code != command.CodeOK || slices.ContainsFunc(e.Failures, Failure.responded)
 }
 

@@ -177,7 +177,7 @@ func ExampleClient_Watch() {
 				fmt.Printf("%v %s %q\n", change.Kind, change.Key, change.Value)
 			}
 			if len(batch.Changes) > 0 {
-				return batch.Place
+				return batch.ResumeToken
 			}
 		}
 		return from

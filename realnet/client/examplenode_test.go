@@ -49,10 +49,10 @@ func startNode() (address string, stop func()) {
 func newExampleClient(options ...func(*client.Config)) (c *client.Client, cleanup func()) {
 	address, stop := startNode()
 	cfg := client.Config{
-		Endpoints:     []string{address},
-		DialTimeout:   nettest.Timeout,
-		StallTimeout:  nettest.Timeout,
-		AnswerTimeout: nettest.Timeout,
+		Endpoints:       []string{address},
+		DialTimeout:     nettest.Timeout,
+		StallTimeout:    nettest.Timeout,
+		ResponseTimeout: nettest.Timeout,
 	}
 	for _, option := range options {
 		option(&cfg)

@@ -465,7 +465,7 @@ func shortStall(cfg *Config) { cfg.StallTimeout = 200 * time.Millisecond }
 // client returns a Client of the cluster. By default its timeouts do not expire during a test.
 func (c *cluster) client(change ...func(*Config)) *Client {
 	cfg := Config{Cluster: "ricky", DialTimeout: time.Hour, ProbeDelay: time.Hour, StallTimeout: time.Hour,
-		AnswerTimeout: time.Hour}
+		ResponseTimeout: time.Hour}
 	if c.piped {
 		cfg.Dial = c.dialPipe
 	}

@@ -108,7 +108,7 @@ var errNoResponse = errors.New("the node did not respond")
 // send sends r to node n and waits for the response. The wait is limited by r.timeout, because a
 // machine that loses power never closes its connections. If sent is true, r may have been executed.
 func (r *request) send(ctx context.Context, n *node) (reply wire.Reply, endpoint string, sent bool, err error) {
-	timeout := r.timeout(n.client.cfg.AnswerTimeout)
+	timeout := r.timeout(n.client.cfg.ResponseTimeout)
 	if timeout == 0 {
 		return r.sendOn(ctx, n)
 	}

@@ -215,7 +215,7 @@ func TestScanWaitsForEachPage(t *testing.T) {
 func TestUpdateWithoutDeadlineFailsAfterAnswerTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := newPipedCluster(t, "n0", "n1")
-		c := nodes.client(func(cfg *Config) { cfg.StallTimeout, cfg.AnswerTimeout = 50*time.Millisecond, 500*time.Millisecond })
+		c := nodes.client(func(cfg *Config) { cfg.StallTimeout, cfg.ResponseTimeout = 50*time.Millisecond, 500*time.Millisecond })
 		require.NoError(t, c.Set(context.Background(), "a", []byte("1")))
 		frozen := make(chan struct{})
 		nodes.nodes[0].setHook(func(r wire.Request) reaction {
@@ -243,7 +243,7 @@ func TestUpdateWithoutDeadlineFailsAfterAnswerTimeout(t *testing.T) {
 func TestNewUpdatesAvoidASilentMaster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := newPipedCluster(t, "n0", "n1")
-		c := nodes.client(func(cfg *Config) { cfg.ProbeDelay, cfg.AnswerTimeout = 50*time.Millisecond, time.Hour })
+		c := nodes.client(func(cfg *Config) { cfg.ProbeDelay, cfg.ResponseTimeout = 50*time.Millisecond, time.Hour })
 		ctx := testContext(t)
 		require.NoError(t, c.Set(ctx, "a", []byte("1")))
 		nodes.nodes[0].setHook(func(wire.Request) reaction { return reaction{stall: true} })

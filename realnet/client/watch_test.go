@@ -54,7 +54,7 @@ func TestWatch_ResumesAfterSilenceAndAfterAnInconsistentRead(t *testing.T) {
 		c, asked := scriptedWatches(t, token(2), wire.AppendError(token(3), command.CodeInconsistentRead, wire.MsgInDoubt), token(4))
 		for b, err := range c.Watch(t.Context(), "", at(1)) {
 			require.NoError(t, err)
-			if b.Place == at(4) {
+			if b.ResumeToken == at(4) {
 				break
 			}
 		}

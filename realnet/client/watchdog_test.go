@@ -29,7 +29,7 @@ func defaultTimeouts(cfg *Config) {
 	cfg.DialTimeout = 0
 	cfg.ProbeDelay = 0
 	cfg.StallTimeout = 0
-	cfg.AnswerTimeout = 0
+	cfg.ResponseTimeout = 0
 }
 
 // failoverTest runs test with three nodes and a Client that has written to and read from the master
@@ -304,7 +304,7 @@ func TestWatchLeavesAFrozenMasterButNotASlowNode(t *testing.T) {
 				began := time.Now()
 				for b, err := range c.Watch(t.Context(), "", ResumeToken{Cluster: [16]byte{1}, Instance: 1}) {
 					require.NoError(t, err)
-					if b.Place.Instance > 2 {
+					if b.ResumeToken.Instance > 2 {
 						break
 					}
 					nodes.failOver(failoverTime, tc.fault)

@@ -42,9 +42,9 @@ type BackupPoint struct {
 
 // BackupRange is a range of points that includes both ends.
 type BackupRange struct {
-	History int         `json:"history"`
-	From    BackupPoint `json:"from"`
-	To      BackupPoint `json:"to"`
+	Timeline int         `json:"history"`
+	From     BackupPoint `json:"from"`
+	To       BackupPoint `json:"to"`
 }
 
 // BackupGap is a break in the archive. The points between After and Before cannot be restored.

@@ -5,14 +5,14 @@ package clusterinfo
 type Health struct {
 	Role string `json:"role"`
 	// Vote is the string "votes" if the node can vote, and otherwise the reason why it cannot.
-	Vote      string `json:"vote"`
-	VoteLost  bool   `json:"vote_lost"` // the node is expected to vote but does not
-	Applied   uint64 `json:"applied"`   // last applied instance (log index)
-	Lag       uint64 `json:"lag"`       // number of instances known to be chosen but not yet applied
-	Build     string `json:"build"`     // release version of the server binary
-	Version   byte   `json:"cluster_version"`
-	Speaks    byte   `json:"speaks"` // highest protocol version that the node supports
-	UpSeconds int64  `json:"up_seconds"`
+	Vote       string `json:"vote"`
+	VoteLost   bool   `json:"vote_lost"` // the node is expected to vote but does not
+	Applied    uint64 `json:"applied"`   // last applied instance (log index)
+	Lag        uint64 `json:"lag"`       // number of instances known to be chosen but not yet applied
+	Build      string `json:"build"`     // release version of the server binary
+	Version    byte   `json:"cluster_version"`
+	MaxVersion byte   `json:"speaks"` // highest protocol version that the node supports
+	UpSeconds  int64  `json:"up_seconds"`
 	// LeasePeriodMS is the lease period that the node uses as master, in milliseconds.
 	LeasePeriodMS int64 `json:"lease_period_ms"`
 

@@ -76,9 +76,9 @@ type NodeFile struct {
 	MessagingPort int    `json:"messaging_port"`
 	// Master is the only node that may become master, or empty if any voter may.
 	Master string `json:"master,omitempty"`
-	// MayFound is true if starting this configuration with empty directories could bootstrap a
+	// MayBootstrap is true if starting this configuration with empty directories could bootstrap a
 	// second cluster while the existing cluster keeps running.
-	MayFound bool `json:"may_found"`
+	MayBootstrap bool `json:"may_found"`
 	// ExplicitBootstrap is true if the file alone never lets the node bootstrap a cluster.
 	ExplicitBootstrap bool `json:"explicit_bootstrap,omitempty"`
 }

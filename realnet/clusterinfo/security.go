@@ -27,12 +27,12 @@ const (
 type Protection struct {
 	Certificate *Certificate `json:"certificate"` // nil if the node has no certificate
 	HasUsers    bool         `json:"has_users"`   // whether role-based access control is enabled
-	// Open, ClearText and Warnings contain messages for operators. Open describes the
-	// unauthenticated access that the configuration permits. ClearText lists the ports that are
+	// Open, Plaintext and Warnings contain messages for operators. Open describes the
+	// unauthenticated access that the configuration permits. Plaintext lists the ports that are
 	// being used without encryption while tls_optional is set. Warnings describes problems with
 	// certificates.
 	Open      []string `json:"open"`
-	ClearText []string `json:"clear_text"`
+	Plaintext []string `json:"clear_text"`
 	Warnings  []string `json:"warnings"`
 	// UsedCertificates holds short hashes of the certificates with which clients have connected since the
 	// node started. It may contain duplicates, and contains no names because callers without a role can read it.

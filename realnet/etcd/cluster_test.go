@@ -55,7 +55,7 @@ func newCluster(t *testing.T, n int, limits guard.Limits, adjust ...func(*server
 	t.Cleanup(cancel)
 	c := &cluster{t: t, ctx: ctx, ca: ca, clock: new(testclock.Clock)}
 	own := client.Config{Cluster: "ricky", DialTimeout: nettest.Timeout, StallTimeout: nettest.Timeout,
-		AnswerTimeout: nettest.Timeout}
+		ResponseTimeout: nettest.Timeout}
 	limits.HandshakeMS = int(nettest.Timeout.Milliseconds())
 	limits.ClientStallMS = int(nettest.Timeout.Milliseconds())
 	var configs []server.Config

@@ -29,7 +29,7 @@ func TestSharedPort_ServesTheNativeProtocolAsStrictlyAsTheClientPort(t *testing.
 	})
 	dial := func(config *tls.Config) *client.Client {
 		native, err := client.New(client.Config{Cluster: "ricky", TLS: config, DialTimeout: nettest.Timeout,
-			AnswerTimeout: nettest.Timeout, Nodes: []client.Node{{Name: "n0", Addresses: []string{c.address(0)}}}})
+			ResponseTimeout: nettest.Timeout, Nodes: []client.Node{{Name: "n0", Addresses: []string{c.address(0)}}}})
 		require.NoError(t, err)
 		t.Cleanup(func() { _ = native.Close() })
 		return native

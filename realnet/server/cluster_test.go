@@ -17,7 +17,7 @@ import (
 func (tr *trio) newClient() *client.Client {
 	tr.t.Helper()
 	cfg := client.Config{Cluster: "ricky", DialTimeout: nettest.Timeout, StallTimeout: nettest.Timeout,
-		AnswerTimeout: nettest.Timeout}
+		ResponseTimeout: nettest.Timeout}
 	for _, n := range tr.nodes {
 		cfg.Nodes = append(cfg.Nodes, client.Node{Name: n.Name, Addresses: n.Addresses(n.ClientPort)})
 	}

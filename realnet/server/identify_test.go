@@ -18,7 +18,7 @@ func TestIdentify_AnUnauthenticatedClientLearnsTheIDOnlyIfItHasAccess(t *testing
 	discover := func(user, token string) (string, error) {
 		endpoints := l.nodes[0].Addresses(l.nodes[0].ClientPort)
 		c, err := client.New(client.Config{Endpoints: endpoints, TLS: l.tlsOf(user), Token: token,
-			DialTimeout: nettest.Timeout, StallTimeout: nettest.Timeout, AnswerTimeout: nettest.Timeout})
+			DialTimeout: nettest.Timeout, StallTimeout: nettest.Timeout, ResponseTimeout: nettest.Timeout})
 		require.NoError(t, err)
 		defer c.Close()
 		id, _, err := c.Admin().Discover(ctx)

@@ -349,7 +349,7 @@ func (p *protection) withoutUsers() string {
 // describe returns the security status reported to clients and operators. pending is Server.PolicyPending.
 func (p *protection) describe(policy *auth.Policy, pending bool) clusterinfo.Protection {
 	open := policy.Open()
-	d := clusterinfo.Protection{HasUsers: !open, Open: []string{}, Warnings: []string{}, ClearText: []string{}}
+	d := clusterinfo.Protection{HasUsers: !open, Open: []string{}, Warnings: []string{}, Plaintext: []string{}}
 	if text := p.unencrypted(); text != "" {
 		d.Open = append(d.Open, text)
 	}
@@ -369,7 +369,7 @@ func (p *protection) describe(policy *auth.Policy, pending bool) clusterinfo.Pro
 			d.UsedCertificates = append(d.UsedCertificates, port.UsedCertificates()...)
 		}
 		if port != nil && p.cfg.TLS.Optional && (name != "admin" || p.cfg.TLS.Admin) {
-			d.ClearText = appendPlaintextUse(d.ClearText, name, port.Stats())
+			d.Plaintext = appendPlaintextUse(d.Plaintext, name, port.Stats())
 		}
 	}
 	return d

@@ -60,7 +60,7 @@ func (l *securedCluster) tlsOf(user string) *tls.Config {
 // plaintext.
 func (l *securedCluster) clientWith(encryption *tls.Config) *client.Client {
 	cfg := client.Config{Cluster: "ricky", TLS: encryption, DialTimeout: nettest.Timeout,
-		StallTimeout: nettest.Timeout, AnswerTimeout: nettest.Timeout}
+		StallTimeout: nettest.Timeout, ResponseTimeout: nettest.Timeout}
 	for _, n := range l.nodes {
 		cfg.Nodes = append(cfg.Nodes, client.Node{Name: n.Name, Addresses: n.Addresses(n.ClientPort)})
 	}

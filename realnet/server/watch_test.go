@@ -69,7 +69,7 @@ func TestWatch_SendsTheContentAndThenTheChanges(t *testing.T) {
 	require.NoError(t, c.Set(ctx, "p/a", []byte("1")))
 	f := follow(t, c, "p/", client.ResumeToken{})
 	require.Equal(t, "reset, set p/a 1", f.next())
-	start := f.Place
+	start := f.ResumeToken
 
 	_, err := c.TestAndSet(ctx, "p/a", command.Some([]byte("no")), command.None)
 	require.NoError(t, err)

@@ -42,7 +42,7 @@ func TestReportShowsNativeWatches(t *testing.T) {
 		nextChange := func(prefix string, from client.ResumeToken) client.ResumeToken {
 			for b := range watcher.Watch(t.Context(), prefix, from) {
 				if len(b.Changes) > 0 {
-					return b.Place
+					return b.ResumeToken
 				}
 			}
 			return from

@@ -24,7 +24,7 @@ func TestClientLeavesAFrozenMaster(t *testing.T) {
 	cfg := cluster.ClientConfig()
 	cfg.DialTimeout = time.Hour
 	cfg.StallTimeout = time.Hour
-	cfg.AnswerTimeout = time.Hour
+	cfg.ResponseTimeout = time.Hour
 	c, err := client.New(cfg)
 	require.NoError(t, err)
 	defer c.Close()

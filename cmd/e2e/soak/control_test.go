@@ -157,7 +157,7 @@ func TestControlWatchersDetectDroppedAndRepeatedEvents(t *testing.T) {
 	})
 
 	set := func(instance uint64, key, value string) client.Batch {
-		return client.Batch{Place: client.ResumeToken{Instance: instance}, Changes: []client.Change{{Kind: client.ChangeSet, Key: key, Value: []byte(value)}}}
+		return client.Batch{ResumeToken: client.ResumeToken{Instance: instance}, Changes: []client.Change{{Kind: client.ChangeSet, Key: key, Value: []byte(value)}}}
 	}
 	batches := []client.Batch{set(1, counter, "1"), set(2, "a", "1"), set(3, counter, "2"), set(4, counter, "3")}
 	t.Run("native", func(t *testing.T) {

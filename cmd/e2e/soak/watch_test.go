@@ -78,7 +78,7 @@ func (w *watcher) watchNative(ctx context.Context, e *endpoints) error {
 		return err
 	}
 	defer c.Close()
-	for batch, err := range c.Watch(ctx, workloadPrefix, w.copy.Place) {
+	for batch, err := range c.Watch(ctx, workloadPrefix, w.copy.ResumeToken) {
 		if ctx.Err() != nil {
 			return nil
 		}
@@ -95,10 +95,10 @@ func (w *watcher) watchNative(ctx context.Context, e *endpoints) error {
 func (w *watcher) receiveNative(batch client.Batch) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	previous := w.copy.Place.Instance
+	previous := w.copy.ResumeToken.Instance
 	hasChanges := len(batch.Changes) > 0 && !batch.Content
-	if batch.Place.Instance < previous || batch.Place.Instance == previous && hasChanges {
-		return fmt.Errorf("%w: instance %d arrived after instance %d", errIncompleteWatch, batch.Place.Instance, previous)
+	if batch.ResumeToken.Instance < previous || batch.ResumeToken.Instance == previous && hasChanges {
+		return fmt.Errorf("%w: instance %d arrived after instance %d", errIncompleteWatch, batch.ResumeToken.Instance, previous)
 	}
 	if batch.Reset && w.copy.Entries != nil {
 		w.resets.Add(1)

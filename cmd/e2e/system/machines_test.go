@@ -89,7 +89,7 @@ func TestUpdateReturnsWhenMasterIsUnplugged(t *testing.T) {
 	m := newMachines(t, addresses...)
 	binary := harness.Binary(t)
 	// Zero selects the default. Five seconds is the time within which a running node responds.
-	cfg := client.Config{Cluster: "unplugged", AnswerTimeout: harness.Size(0, 5*time.Second)}
+	cfg := client.Config{Cluster: "unplugged", ResponseTimeout: harness.Size(0, 5*time.Second)}
 	text := "[global]\ncluster = n0, n1, n2\ncluster_id = unplugged\nlease_period = 2\n"
 	for i, address := range addresses {
 		text += fmt.Sprintf("\n[n%d]\nip = %s\nclient_port = 4000\nmessaging_port = 4010\nadmin_port = 4020\nhome = %s\nlog_level = info\n",
@@ -130,7 +130,7 @@ func TestUpdateReturnsWhenMasterIsUnplugged(t *testing.T) {
 	unplugged.Store(true)
 
 	start := time.Now()
-	limit := cmp.Or(cfg.AnswerTimeout, client.DefaultAnswerTimeout) + 10*time.Second
+	limit := cmp.Or(cfg.ResponseTimeout, client.DefaultResponseTimeout) + 10*time.Second
 	select {
 	case err := <-returned:
 		t.Logf("the last update returned after %v with error %v", time.Since(start).Round(time.Millisecond), err)

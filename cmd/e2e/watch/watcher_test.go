@@ -63,7 +63,7 @@ func (w *watcher) run(ctx context.Context, c *client.Client) error {
 func (w *watcher) watchOnce(ctx context.Context, c *client.Client) error {
 	ctx, cancel := context.WithTimeout(ctx, w.reconnectEvery)
 	defer cancel()
-	for batch, err := range c.Watch(ctx, w.prefix, w.copy.Place) {
+	for batch, err := range c.Watch(ctx, w.prefix, w.copy.ResumeToken) {
 		if err != nil {
 			return err
 		}
@@ -73,16 +73,16 @@ func (w *watcher) watchOnce(ctx context.Context, c *client.Client) error {
 }
 
 func (w *watcher) receive(batch client.Batch) {
-	previous := w.copy.Place.Instance
+	previous := w.copy.ResumeToken.Instance
 	hasChanges := len(batch.Changes) > 0 && !batch.Content
-	if batch.Place.Instance < previous || (batch.Place.Instance == previous && hasChanges) {
+	if batch.ResumeToken.Instance < previous || (batch.ResumeToken.Instance == previous && hasChanges) {
 		w.outOfOrder++
 	}
 	if batch.Reset && w.copy.Entries != nil {
 		w.resets++
 	}
 	w.copy.Apply(batch)
-	w.reached.Store(w.copy.Place.Instance)
+	w.reached.Store(w.copy.ResumeToken.Instance)
 	for i := range batch.Changes {
 		id, ok := identify(batch.Changes[i:])
 		switch {

@@ -117,7 +117,7 @@ func (u *undo) run(ctx context.Context, c *client.Client) error {
 		return term.UsageErrorf("instance %s changed the %s key space. Next: check the INSTANCE, or %s",
 			plan.First.Label(), space, advice)
 	}
-	if plan.MVCC && master.Health.Speaks < conditionalEtcdSince {
+	if plan.MVCC && master.Health.MaxVersion < conditionalEtcdSince {
 		return fmt.Errorf("the master %s is too old to undo changes of etcd keys. Next: upgrade the cluster, or %s",
 			master.Source, rollBackAdvice)
 	}

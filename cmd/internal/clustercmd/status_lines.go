@@ -112,7 +112,7 @@ func settings(m *clusterinfo.Membership) (lines []string) {
 	if c := m.Protection.Certificate; c != nil {
 		lines = append(lines, fmt.Sprintf("certificates: %d days left", c.DaysLeft))
 	}
-	lines = slices.Concat(lines, m.Protection.Open, m.Protection.ClearText)
+	lines = slices.Concat(lines, m.Protection.Open, m.Protection.Plaintext)
 	if h := m.Health; h.LeasePeriodMS > 0 { // the OCaml Arakoon reports neither value
 		lines = append(lines, versionLine(h), fmt.Sprint("lease period: ", time.Duration(h.LeasePeriodMS)*time.Millisecond))
 	}
@@ -126,8 +126,8 @@ func settings(m *clusterinfo.Membership) (lines []string) {
 // version that the node supports if the two differ.
 func versionLine(h *clusterinfo.Health) string {
 	line := fmt.Sprintf("version: %s, protocol %d", h.Build, h.Version)
-	if h.Speaks != h.Version {
-		line += fmt.Sprintf(" (supports %d)", h.Speaks)
+	if h.MaxVersion != h.Version {
+		line += fmt.Sprintf(" (supports %d)", h.MaxVersion)
 	}
 	return line
 }

@@ -75,7 +75,7 @@ func (n native) Watch(ctx context.Context, prefix, from string, onOutage func(er
 			return
 		}
 		for b, err := range n.client.Watch(ctx, prefix, token, client.OnOutage(onOutage)) {
-			batch := Batch{Token: b.Place.String(), Position: int64(b.Place.Instance), Reset: b.Reset, Content: b.Content}
+			batch := Batch{Token: b.ResumeToken.String(), Position: int64(b.ResumeToken.Instance), Reset: b.Reset, Content: b.Content}
 			for _, c := range b.Changes {
 				batch.Changes = append(batch.Changes, Change{Kind: c.Kind, Entry: Entry{Key: c.Key, Value: c.Value}})
 			}

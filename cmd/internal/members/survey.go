@@ -275,7 +275,7 @@ func (s *Survey) Warnings() (all []string) {
 			"Next: arakoon status -o ini, or install a current bundle", s.file.File, strings.Join(d, "; ")))
 	}
 	for _, name := range s.names() {
-		if m := s.responses[name].membership; s.isOurCluster(m) && m.File.MayFound {
+		if m := s.responses[name].membership; s.isOurCluster(m) && m.File.MayBootstrap {
 			all = append(all, fmt.Sprintf("%s was started with a configuration that would let it bootstrap a second cluster if its directories were empty. "+
 				"Next: set cluster_incarnation = %s in its [global] section", name, m.Cluster))
 		}

@@ -128,7 +128,7 @@ func NextStep(err error) string {
 		return "pass --cluster ID with the cluster_id of the node's configuration file, and check that the port is its client_port"
 	case errors.Is(err, context.Canceled):
 		return "" // interrupted by the user
-	case errors.As(err, &call) && errors.Is(err, client.ErrNoMaster) && !call.Answered():
+	case errors.As(err, &call) && errors.Is(err, client.ErrNoMaster) && !call.Responded():
 		return unreachableAdvice
 	case errors.As(err, &call) && errors.Is(err, client.ErrNoMaster) && call.ReportedMaster() != "":
 		return "this command must reach the master " + call.ReportedMaster() + " directly. If you use a tunnel, " +

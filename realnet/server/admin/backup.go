@@ -97,7 +97,7 @@ func backupStatus(a *core.ArchiveStatus, destination string) *clusterinfo.Backup
 		Active: a.Active, Archived: backupPoint(a.Archived), LagSeconds: a.Lag.Seconds(), Listed: a.Surveyed,
 		LastBackup: fullBackup(a.LastBackup), LastVerified: fullBackup(a.LastVerified), Progress: backupProgress(a.Progress)}
 	for _, r := range a.Ranges {
-		b.Restorable = append(b.Restorable, clusterinfo.BackupRange{History: r.Timeline, From: backupPoint(r.From), To: backupPoint(r.To)})
+		b.Restorable = append(b.Restorable, clusterinfo.BackupRange{Timeline: r.Timeline, From: backupPoint(r.From), To: backupPoint(r.To)})
 	}
 	if g := a.LastGap; g != nil {
 		b.LastGap = &clusterinfo.BackupGap{After: backupPoint(g.After), Before: backupPoint(g.Before), Reason: g.Reason, Open: g.Open}

@@ -71,7 +71,7 @@ func TestIndex_LoadsNothingAndHasNoScript(t *testing.T) {
 }
 
 func TestCards_ShowWhatIsKnown(t *testing.T) {
-	health := &clusterinfo.Health{Role: "learner", Vote: "new disk", VoteLost: true, DiskFree: 50 << 20, DiskSize: 1000 << 20, Version: 3, Speaks: 4}
+	health := &clusterinfo.Health{Role: "learner", Vote: "new disk", VoteLost: true, DiskFree: 50 << 20, DiskSize: 1000 << 20, Version: 3, MaxVersion: 4}
 	for want, r := range map[string]diagnosis.Report{
 		`no response.*3 min ago.*connection refused`:          {Failure: "connection refused", Disconnected: 3 * time.Minute},
 		`no response.*still connected`:                        {Connected: true},

@@ -76,7 +76,7 @@ func ancestorsOf(st *replica.Status) (all []string) {
 	return all
 }
 
-// describeFile summarizes the node's configuration file. It sets MayFound if the file could
+// describeFile summarizes the node's configuration file. It sets MayBootstrap if the file could
 // accidentally create a second cluster. This happens if the voters in the file all start with empty
 // disks and bootstrap, while the remaining voters keep the existing cluster running.
 func describeFile(cfg *Config, ms *core.Membership) clusterinfo.NodeFile {
@@ -89,7 +89,7 @@ func describeFile(cfg *Config, ms *core.Membership) clusterinfo.NodeFile {
 	}
 	return clusterinfo.NodeFile{Cluster: cfg.ClusterIncarnation, Datacentre: self.Datacentre, Witness: self.Witness, MessagingPort: self.MessagingPort,
 		ExplicitBootstrap: cfg.ExplicitBootstrap, Master: cfg.Master,
-		MayFound: cfg.ClusterIncarnation == "" && !cfg.ExplicitBootstrap && !self.Learner && others > 0 && 2*others >= len(ms.Voters)}
+		MayBootstrap: cfg.ClusterIncarnation == "" && !cfg.ExplicitBootstrap && !self.Learner && others > 0 && 2*others >= len(ms.Voters)}
 }
 
 func describeMember(ms *core.Membership, m *core.Member, a address.Address) clusterinfo.Member {

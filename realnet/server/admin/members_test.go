@@ -36,9 +36,9 @@ func TestDescribeFile_WhichFilesCouldBootstrapASecondCluster(t *testing.T) {
 		for _, name := range file {
 			cfg.Nodes = append(cfg.Nodes, peer.Node{Name: string(name)})
 		}
-		require.Equal(t, want, describeFile(cfg, ms).MayFound, file)
+		require.Equal(t, want, describeFile(cfg, ms).MayBootstrap, file)
 		cfg.ClusterIncarnation = "5a0c91e7"
-		require.False(t, describeFile(cfg, ms).MayFound, file)
+		require.False(t, describeFile(cfg, ms).MayBootstrap, file)
 	}
 }
 

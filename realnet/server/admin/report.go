@@ -17,7 +17,7 @@ func (s *Server) health(st *replica.Status) *clusterinfo.Health {
 	vitals := s.backend.Vitals()
 	return &clusterinfo.Health{Role: st.Role.String(), Vote: st.Vote.String(), VoteLost: st.Vote.Lost(),
 		Applied: uint64(st.Applied), Lag: uint64(lag(st)), UpSeconds: int64(time.Since(s.started).Seconds()),
-		Build: cmp.Or(s.cfg.Release, "unknown"), Version: st.Protocol.Version, Speaks: st.Protocol.MaxVersion,
+		Build: cmp.Or(s.cfg.Release, "unknown"), Version: st.Protocol.Version, MaxVersion: st.Protocol.MaxVersion,
 		LeasePeriodMS: s.cfg.LeasePeriod.Milliseconds(),
 		DiskFree:      st.DiskFree, DiskSize: vitals.DiskSize, DiskLow: st.DiskLow || st.DiskFull || st.Stuck, KeptHistory: st.KeptHistory,
 		LostFile: st.Repair.Lost(), Damaged: st.Repair.Damaged() || len(st.Log.Damage) > 0,

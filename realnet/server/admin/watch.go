@@ -91,7 +91,7 @@ func (l *watchResponse) write(batches []watch.Batch) error {
 	}
 	for _, b := range batches {
 		writeBatch(l.body, b)
-		l.token = b.Place
+		l.token = b.ResumeToken
 	}
 	defer l.conn.slot.SetBusy() // prevent eviction as an idle connection
 	return errors.Join(l.body.Flush(), http.NewResponseController(l.w).Flush())
@@ -132,7 +132,7 @@ func writeBatch(w *bufio.Writer, b watch.Batch) {
 		}
 		fmt.Fprint(w, "}")
 	}
-	fmt.Fprintf(w, `],"content":%t,"place":"%v","reset":%t}`+"\n", b.Content, b.Place, b.Reset)
+	fmt.Fprintf(w, `],"content":%t,"place":"%v","reset":%t}`+"\n", b.Content, b.ResumeToken, b.Reset)
 }
 
 // writeField writes a key or value as a JSON field called name. If b is not valid UTF-8, it is

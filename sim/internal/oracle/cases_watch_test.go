@@ -22,7 +22,7 @@ func checkBatches(batches ...watch.Batch) *Violation {
 
 // sets is a batch that sets keys to their names.
 func sets(i uint64, keys ...string) watch.Batch {
-	b := watch.Batch{Place: watch.ResumeToken{Instance: i}}
+	b := watch.Batch{ResumeToken: watch.ResumeToken{Instance: i}}
 	for _, key := range keys {
 		b.Changes = append(b.Changes, watch.Change{Kind: watch.Set, Key: key, Value: []byte(key)})
 	}
@@ -53,7 +53,7 @@ var watchCases = []Case{
 	}},
 	{Flaw: "the content lacks a key, and is not marked as partial", Run: func(flawed bool) *Violation {
 		first := resetBatch(2, "a")
-		first.Place.Partial = !flawed
+		first.ResumeToken.Partial = !flawed
 		return checkBatches(first)
 	}},
 	{Flaw: "a reset goes back to an earlier instance", Run: func(flawed bool) *Violation {

@@ -91,7 +91,7 @@ func NewWatchChecker(e *Effects, prefix string) *WatchChecker {
 
 // Batch verifies the next batch. The checker must not be used again after it returns a violation.
 func (t *WatchChecker) Batch(b watch.Batch) *Violation {
-	i := core.Instance(b.Place.Instance)
+	i := core.Instance(b.ResumeToken.Instance)
 	isInstance := !b.Content && len(b.Changes) > 0
 	switch {
 	case i > t.effects.log.Prefix:
@@ -175,7 +175,7 @@ func (t *WatchChecker) applyContent(b watch.Batch) *Violation {
 		t.applyChange(c)
 		t.lastKey = c.Key
 	}
-	t.partial = b.Place.Partial
+	t.partial = b.ResumeToken.Partial
 	return t.wrongKey()
 }
 

@@ -141,7 +141,7 @@ func (w *Watcher) handleBatch(b watch.Batch) {
 	if w.group.Violation == nil {
 		w.report(w.checker.Batch(b))
 	}
-	w.Token = b.Place
+	w.Token = b.ResumeToken
 	w.Changes += len(b.Changes)
 	if b.Reset {
 		w.Resets++

@@ -80,7 +80,7 @@ func (c *Call) WatchEvent(at int64, e mvcc.Event) {
 // WatchBatch records a batch of a native watch.
 func (c *Call) WatchBatch(at int64, b client.Batch) {
 	w := c.Watch
-	instance := int64(b.Place.Instance)
+	instance := int64(b.ResumeToken.Instance)
 	if b.Reset {
 		if w.first == 0 {
 			w.startAfter(instance)

@@ -131,7 +131,7 @@ func (k *Client) NativeConfig() client.Config {
 	k.c.usesNativeKeys.Store(true)
 	cfg := client.Config{Cluster: clusterID, Rand: rand.NewPCG(k.c.opts.Seed, uint64(k.Number)), Dial: k.Dial, Trace: k.traceNative,
 		DialTimeout: client.DefaultDialTimeout + 101, StallTimeout: client.DefaultStallTimeout + 1009, ProbeDelay: client.DefaultProbeDelay + 2012,
-		AnswerTimeout: client.DefaultAnswerTimeout + 10007, MembersPeriod: time.Minute + 100003,
+		ResponseTimeout: client.DefaultResponseTimeout + 10007, MembersPeriod: time.Minute + 100003,
 		TraceWatch: k.traceWatch}
 	for _, n := range k.c.Peers() {
 		cfg.Nodes = append(cfg.Nodes, client.Node{Name: n.Name, Addresses: n.Addresses(n.ClientPort)})

@@ -115,7 +115,7 @@ func (k *nativeWatcher) run() {
 				k.successes.Store(requiredSuccesses)
 			}
 			if err == nil {
-				from = b.Place
+				from = b.ResumeToken
 				k.stall(ctx)
 			}
 		}
@@ -128,7 +128,7 @@ func (k *nativeWatcher) check(v *verifier) {
 	var copied client.Copy
 	var changedAt int64
 	for _, d := range k.deliveries {
-		before := core.Instance(copied.Place.Instance)
+		before := core.Instance(copied.ResumeToken.Instance)
 		if due, overdue := v.overdue(d.at, max(d.begin, changedAt)); overdue &&
 			!k.hasContents(v, &copied, before+1, v.Log.AppliedAt(due)) {
 			v.errorf("watch deadline: by %s, %s had not received the changes up to %s", history.FormatTime(d.at),
@@ -138,12 +138,12 @@ func (k *nativeWatcher) check(v *verifier) {
 			k.checkEnd(v, d)
 			continue
 		}
-		at := core.Instance(d.Place.Instance)
+		at := core.Instance(d.ResumeToken.Instance)
 		switch {
 		case at > v.Log.AppliedAt(d.at):
 			v.errorf("watch: %s received instance %d before any node had applied it", k.name, at)
 			return
-		case d.Reset || d.Content || d.Place.Partial:
+		case d.Reset || d.Content || d.ResumeToken.Partial:
 		case at < before || at == before && len(d.Changes) > 0:
 			v.errorf("watch order: %s received instance %d after instance %d", k.name, at, before)
 		case at > before && !k.hasContents(v, &copied, before+1, at-1):
@@ -151,7 +151,7 @@ func (k *nativeWatcher) check(v *verifier) {
 				before, at)
 		}
 		copied.Apply(d.Batch)
-		if !d.Place.Partial && !k.hasContents(v, &copied, at, at) {
+		if !d.ResumeToken.Partial && !k.hasContents(v, &copied, at, at) {
 			v.errorf("watch contents: after the batch for instance %d, %s has other entries than the store", at, k.name)
 		}
 		if len(d.Changes) > 0 {
