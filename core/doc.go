@@ -66,39 +66,68 @@
 //
 // # Reading order
 //
-//	ids, value, record, genesis     basic types
-//	message                         messages between nodes
-//	effects, node, deliver          inputs and outputs, Step, validation of incoming messages
-//	config                          configuration that the host provides
-//	logstate                        the fence, the setting and the clock, which each entry advances
-//	statemachine*, leadertasks      the roles of the state machine that the host provides
-//	acceptor                        promises and votes (Paxos Made Simple 2.2, 2.3)
-//	election, proposer              pre-vote, the proposer's side of phases 1 and 2, pipelining
-//	learner, snapshot               commit index, catch-up from the log or from a snapshot
-//	lease                           holding and granting leases, restart quarantine
-//	confirm                         linearizable reads that do not depend on clocks
-//	stepdown                        the master's timers, and its reasons to step down
-//	leap                            rejection of implausible ballots and lease periods
-//	handover, preferred             leadership transfer, eligible and preferred masters
-//	identity                        bootstrap, wiped disks
-//	rollback, damage, undecided     disks that have lost promises or entries
-//	lineage, branch                 keeping branches apart after a majority was rolled back
-//	membership, seats, boundary     membership, the peer table, changes of the voters
-//	promotion, member_requests      adding voters: automatically, on request, or by configuration
-//	obstacle                        the reasons for refusing or delaying such a change
-//	relocation                      copies of a cluster, and moves of all machines
-//	removal                         refusing a node that was removed
-//	ancestor, succession            recovered clusters, and stopping the members of the old one
-//	quorum                          quorum rules, and the check that quorums intersect
-//	setting, locality               datacentre-aware quorums and waivers
-//	space                           limiting old MVCC versions and discarding data when a disk is full
-//	archive                         the ID of the archive, and messages about unarchived entries
-//	digests                         detection of diverged state machines
-//	logtracker, pace, rng           durability tracking, pipeline window, random numbers
-//	version, functions              clusters whose nodes run different binaries
-//	codec, codec_snapshot, decode   message encoding
-//	status, votes, trace            status accessors, roles, trace of spec actions
-//	explorer, mutants               test support: state encoding, builds with injected bugs
+// Paxos itself, after the types that it needs:
+//
+//	ids.go, value.go, message.go            basic types, and the messages between nodes
+//	acceptor.go                             promises and votes (Paxos Made Simple 2.2, 2.3)
+//	election.go                             pre-vote, and the proposer's side of phase 1
+//	proposer.go                             the proposer's side of phase 2, and pipelining
+//	learner.go                              the commit index, and catch-up from the log
+//	quorum.go                               quorum rules, and the check that quorums intersect
+//
+// The contract with the host:
+//
+//	effects.go, node.go, deliver.go         inputs and outputs, Step, validation of incoming messages
+//	record.go, genesis.go                   the records of the log, and the one that bootstraps the cluster
+//	config.go                               configuration that the host provides
+//	logstate.go                             the fence, the setting and the clock, which each entry advances
+//	stamp.go                                the time in the log
+//	statemachine.go, leadertasks.go         the roles of the state machine that the host provides
+//	statemachine_checkpoint.go              the roles that move applied updates to the disk
+//	statemachine_replace.go                 the roles that replace the store file
+//	bugerror.go                             the error for a state machine that panics or finds its state inconsistent
+//	demand.go                               the description of an update for the master's scheduler
+//
+// Leadership, reads and followers:
+//
+//	lease.go                                holding and granting leases, restart quarantine
+//	confirm.go                              linearizable reads that do not depend on clocks
+//	stepdown.go                             the master's timers, and its reasons to step down
+//	leap.go                                 rejection of implausible ballots and lease periods
+//	handover.go, preferred.go               leadership transfer, eligible and preferred masters
+//	forward.go                              the messages and the log entry with which any node can serve clients
+//	snapshot.go                             catch-up from a snapshot
+//
+// Membership:
+//
+//	identity.go                             bootstrap, wiped disks
+//	membership.go, seats.go, boundary.go    membership, the peer table, changes of the voters
+//	promotion.go, member_requests.go        adding voters: automatically, on request, or by configuration
+//	obstacle.go                             the reasons for refusing or delaying such a change
+//	relocation.go                           copies of a cluster, and moves of all machines
+//	removal.go                              refusing a node that was removed
+//	setting.go, locality.go                 datacentre-aware quorums and waivers
+//	version.go, functions.go                clusters whose nodes run different binaries
+//
+// Damage, disasters and backup:
+//
+//	rollback.go, damage.go, undecided.go    disks that have lost promises or entries
+//	lineage.go, branch.go                   keeping branches apart after a majority was rolled back
+//	ancestor.go, succession.go              recovered clusters, and stopping the members of the old one
+//	digests.go                              detection of diverged state machines
+//	space.go                                limiting old MVCC versions and discarding data when a disk is full
+//	archive.go                              the ID of the archive, and messages about unarchived entries
+//	archiver.go                             the interface of the component that takes continuous backups
+//
+// Supporting code:
+//
+//	logtracker.go, pace.go, rng.go          durability tracking, pipeline window, random numbers
+//	codec.go, codec_snapshot.go, decode.go  message encoding
+//	lane.go                                 the priority classes of messages
+//	status.go, votes.go, trace.go           status accessors, roles, trace of spec actions
+//	explorer.go, mutants.go                 test support: state encoding, builds with injected bugs
+//
+// # Following a write and an election
 //
 // A write passes through onPropose, a follower's onAccept, onAccepted and advanceCommit. The
 // master's own vote is counted in onDurable. realnet/server/doc.go describes the full path from socket to

@@ -96,19 +96,46 @@
 //
 // # Reading order
 //
-//   - The store: store.go, bind.go (association with a log directory).
-//   - Writes: validate.go, apply.go, readahead.go, txn.go (atomicity), execute.go (each kind of update),
-//     call.go (user functions), pending.go (results), observe.go (effects during a replay).
-//   - Memtables: entry.go, arena.go, memtable.go, mutable.go, base.go (the immutable memtable over
-//     the tree), rangesums.go.
-//   - Reads: view.go, query.go, cursor.go (the merging iterator), emptyranges.go.
-//   - Authorization of reads and writes: users.go.
-//   - Bulk loads: loads.go.
-//   - The MVCC store: revisions.go (feature gate, updates), access.go (authorization), owners.go
-//     (owners of leases), mvccmap.go (the second map).
-//   - Durability: checkpoint.go, meta.go, digest.go.
-//   - Snapshots: export.go, import.go, chunk.go, copy.go and stream.go (backups and head.db).
-//   - Offline recovery: salvage.go (merging damaged stores, continuing in a new cluster),
-//     populate.go (filling a new store with the keys of an etcd snapshot).
-//   - Statistics and disk space estimates: stats.go.
+// The store, and writes:
+//
+//	store.go                        Options and Store
+//	bind.go                         association with a log directory
+//	validate.go, demand.go          validating an update, and estimating its cost
+//	apply.go, readahead.go          applying entries, and loading the data that they need in advance
+//	txn.go                          atomicity
+//	execute.go                      each kind of update
+//	call.go                         user functions
+//	pending.go                      results whose large values have not been read yet
+//	observe.go                      effects during a replay
+//	failure.go                      panics and failed reads during the execution of an instance
+//	loads.go                        bulk loads
+//
+// Memtables and reads:
+//
+//	entry.go, arena.go              the record for one key, and the memory for keys and values
+//	memtable.go, mutable.go         memtables, and the one that updates write to
+//	base.go                         the immutable memtable over the tree
+//	rangesums.go                    sums over key ranges
+//	view.go, query.go               immutable views, and the queries on them
+//	cursor.go                       the merging iterator
+//	emptyranges.go                  a cache of key ranges without live keys
+//	users.go                        authorization of reads and writes
+//
+// The MVCC store:
+//
+//	revisions.go                    the feature gate, and updates
+//	access.go, owners.go            authorization, and the owners of leases
+//	mvccmap.go                      the second map
+//
+// Checkpoints, snapshots and recovery:
+//
+//	checkpoint.go                   writing a checkpoint
+//	meta.go, digest.go              the state other than the entries, and content digests
+//	export.go, import.go, chunk.go  sending and receiving snapshots, and their chunks
+//	exportreader.go, summary.go     reading the MVCC store of an export, and summarizing a snapshot
+//	copy.go, stream.go              backups and head.db
+//	damage.go, replace.go           recording damage to the store file, and replacing that file
+//	salvage.go                      merging damaged stores, and continuing in a new cluster
+//	populate.go                     filling a new store with the keys of an etcd snapshot
+//	stats.go                        statistics and disk space estimates
 package kvstore

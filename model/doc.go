@@ -33,9 +33,11 @@
 //
 // # Reading order
 //
-//	model.go, update.go, query.go           the model
-//	store.go, users.go, permissions.go      users and access control
-//	footprint.go                            the keys that a command accesses
-//	history.go, partition.go, linear.go     the linearizability search
-//	logorder.go, guided.go                  checks that use the order of the log
+//	model.go, update.go, query.go        the model
+//	store.go, users.go, permissions.go   users and access control
+//	certificates.go                      the rules for certificates and for the last admin's credentials
+//	footprint.go                         the keys that a command accesses
+//	fence.go                             the chosen batches that must not be executed
+//	history.go, partition.go, linear.go  the linearizability search
+//	logorder.go, guided.go               checks that use the order of the log
 package model

@@ -24,12 +24,12 @@
 //
 // # Reading order
 //
-//	queue                 hierarchical fair queueing
-//	limits, pool          resources, the memory budget, and each client's share
-//	controller, transfer  claims, and the detection of stalled transfers
-//	calls                 the capacity that open-ended calls must leave to short ones
-//	restricted            the common share of all callers without a role
-//	login                 the rate of password checks
-//	scheduler             the window of updates in flight
-//	deadline              the refusal of requests that cannot be served in time
+//	queue.go                    hierarchical fair queueing
+//	limits.go, pool.go          resources, the memory budget, and each client's share
+//	controller.go, transfer.go  claims, and the detection of stalled transfers
+//	calls.go                    the capacity that open-ended calls must leave to short ones
+//	restricted.go               the common share of all callers without a role
+//	login.go                    the rate of password checks
+//	scheduler.go                the window of updates in flight
+//	deadline.go                 the refusal of requests that cannot be served in time
 package admission

@@ -16,13 +16,16 @@
 //     retrying. On restart, it must copy the data that it reads into a new file before relying on
 //     that data.
 //
-// # Reading order
-//
-// disk.go defines both interfaces and their errors.
+// A change becomes durable in two steps:
 //
 //	WriteAt ────────────────> page cache ──File.Sync──> durable contents
 //	Create, Rename, Remove ─> page cache ──SyncDir────> durable names
 //
 // Package simdisk provides an in-memory Disk with fault injection, and realnet/osdisk provides a
 // Disk backed by real files. Package disktest is the conformance suite for both.
+//
+// # Reading order
+//
+//	disk.go   both interfaces and their errors
+//	batch.go  several reads at the same time
 package disk

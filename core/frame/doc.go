@@ -13,5 +13,10 @@
 // large frames into fragments, so that an urgent message can overtake them. The Reader joins the
 // fragments again.
 //
-// Read frame.go and fragment.go first, which define the format, and then queue.go and reader.go.
+// # Reading order
+//
+//	frame.go     the format of a frame
+//	fragment.go  the format of a fragment
+//	queue.go     the send queue of one connection
+//	reader.go    reading frames from a stream
 package frame

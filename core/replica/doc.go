@@ -96,57 +96,57 @@
 //
 // # Reading order
 //
-//	api.go          types used by hosts: Output, Job, Response
-//	replica.go      the main loop: step, Flush, the next wake-up, invariants
-//	activity.go     the activity interface, and the ordered list of all activities
-//	queue.go        the fair order of updates, and the window of updates in flight
-//	propose.go      batching and proposing updates
-//	sync.go         log syncs and the messages that wait for them
-//	apply.go        applying chosen entries and responding to clients
-//	readview.go     reads on other goroutines that need no confirmation
-//	read.go         reads that must wait, and publishing views
-//	forward.go      updates from any node: the origin's side
+//	api.go             types used by hosts: Output, Job, Response
+//	replica.go         the main loop: step, Flush, the next wake-up, invariants
+//	activity.go        the activity interface, and the ordered list of all activities
+//	queue.go           the fair order of updates, and the window of updates in flight
+//	propose.go         batching and proposing updates
+//	sync.go            log syncs and the messages that wait for them
+//	apply.go           applying chosen entries and responding to clients
+//	readview.go        reads on other goroutines that need no confirmation
+//	read.go            reads that must wait, and publishing views
+//	forward.go         updates from any node: the origin's side
 //	forward_master.go  the master's side of those updates
 //	forward_health.go  detecting that those updates do not reach the master
-//	readindex.go    confirmation by a quorum, and linearizable reads on any node
-//	query.go        queries for the master from any node, such as lease keep-alives
-//	lag.go          flow control for followers that apply more slowly than the master
-//	replay.go       holding reads back after a restart
-//	freshness.go    tracking whether the published state is current, for watchers
-//	leadertasks.go  timer-driven work of the master, such as expiring client leases
-//	clock.go        choosing the stamps of entries from the voters' wall clocks
-//	open.go         Config, recovery and Close
-//	bootstrap.go    the one-time permission to bootstrap a cluster
-//	freeze.go       proposing freeze points, and freezing the state on request
-//	checkpoint.go   writing checkpoints and compacting the store file
-//	maintenance.go  compressing and removing old log segments
-//	space.go        handling low disk space
-//	discard.go      starting again from a snapshot when the disk is too full to catch up
-//	feed.go         sending log entries to lagging peers
-//	loghold.go      keeping the entries that are not archived yet, on all nodes
-//	logread.go      reading those entries from the log of any node
-//	offer.go        choosing between log replay and a snapshot
-//	export.go       sending snapshots
-//	backup.go       opening a checkpoint that is recent enough for a backup
-//	download.go     requesting snapshots: the source, flow control, and resuming
-//	install.go      importing and installing snapshots
-//	rebuild.go      taking the state machine out of service until its store is replaced
-//	diverged.go     replacing a state machine whose digest differs from its peers'
-//	scrub.go        verifying the log and the store in the background
-//	repair.go       repairing damaged or lost files while the node runs
-//	repair_log.go   writing the log again from memory
-//	repair_store.go replacing the store from the node's own data or from a peer
-//	salvage.go      reading the intact entries of a log that was corrupt at startup
-//	archiver.go     continuous backup: the services that the Archiver uses
-//	handover.go     leadership transfer
-//	diskhealth.go   transferring leadership away from a slow or hung disk
-//	stop.go         shutdown, graceful or after an error
-//	reopen.go       asking the host to close the Replica and open it again
-//	superseded.go   leaving a branch that the cluster has abandoned
-//	succession.go   joining a recovered cluster, or keeping the files that it lacks
-//	setaside.go     keeping the log and the store under other names
-//	incident.go     events that are reported until an operator acknowledges them
-//	admin.go        admin requests: membership, checkpoint, collapse, shrink
-//	status.go       status reporting
-//	wait.go         the reasons why a node cannot take part in its cluster
+//	readindex.go       confirmation by a quorum, and linearizable reads on any node
+//	query.go           queries for the master from any node, such as lease keep-alives
+//	lag.go             flow control for followers that apply more slowly than the master
+//	replay.go          holding reads back after a restart
+//	freshness.go       tracking whether the published state is current, for watchers
+//	leadertasks.go     timer-driven work of the master, such as expiring client leases
+//	clock.go           choosing the stamps of entries from the voters' wall clocks
+//	open.go            Config, recovery and Close
+//	bootstrap.go       the one-time permission to bootstrap a cluster
+//	freeze.go          proposing freeze points, and freezing the state on request
+//	checkpoint.go      writing checkpoints and compacting the store file
+//	maintenance.go     compressing and removing old log segments
+//	space.go           handling low disk space
+//	discard.go         starting again from a snapshot when the disk is too full to catch up
+//	feed.go            sending log entries to lagging peers
+//	loghold.go         keeping the entries that are not archived yet, on all nodes
+//	logread.go         reading those entries from the log of any node
+//	offer.go           choosing between log replay and a snapshot
+//	export.go          sending snapshots
+//	backup.go          opening a checkpoint that is recent enough for a backup
+//	download.go        requesting snapshots: the source, flow control, and resuming
+//	install.go         importing and installing snapshots
+//	rebuild.go         taking the state machine out of service until its store is replaced
+//	diverged.go        replacing a state machine whose digest differs from its peers'
+//	scrub.go           verifying the log and the store in the background
+//	repair.go          repairing damaged or lost files while the node runs
+//	repair_log.go      writing the log again from memory
+//	repair_store.go    replacing the store from the node's own data or from a peer
+//	salvage.go         reading the intact entries of a log that was corrupt at startup
+//	archiver.go        continuous backup: the services that the Archiver uses
+//	handover.go        leadership transfer
+//	diskhealth.go      transferring leadership away from a slow or hung disk
+//	stop.go            shutdown, graceful or after an error
+//	reopen.go          asking the host to close the Replica and open it again
+//	superseded.go      leaving a branch that the cluster has abandoned
+//	succession.go      joining a recovered cluster, or keeping the files that it lacks
+//	setaside.go        keeping the log and the store under other names
+//	incident.go        events that are reported until an operator acknowledges them
+//	admin.go           admin requests: membership, checkpoint, collapse, shrink
+//	status.go          status reporting
+//	wait.go            the reasons why a node cannot take part in its cluster
 package replica

@@ -48,17 +48,48 @@
 //
 // # Reading order
 //
-//   - API: log.go, errors.go, stats.go.
-//   - Writing: queue.go, sync.go, writer.go, margin.go, batchsizes.go, segmentlist.go.
-//   - File formats, each documented above its codec: batch.go, segment.go, idfile.go, manifest.go,
-//     tlx.go. They share codec.go and header.go.
-//   - Reading: cache.go, index.go, read.go, lookup.go.
-//   - Startup: open.go, chain.go (finds the segments), scan.go (finds the batches), classify.go
-//     (torn or damaged), recover.go, damage.go, bounds.go, checkpoint.go (reconciles the log with the state
-//     machine), carry.go, fingerprint.go.
-//   - Reclaiming space: maintenance.go, compress.go, space.go, install.go.
-//   - Finding and repairing damage while the log is open: scrub.go, rewrite.go.
-//   - Offline tools: inspect.go, dump.go, ls.go, salvage.go, verify.go.
+// The API, and writing:
+//
+//	log.go, errors.go, stats.go  the API
+//	queue.go                     the records that are appended but not yet durable
+//	sync.go                      the job that writes and syncs one batch
+//	writer.go, margin.go         appending batches to the active segment, and its margin
+//	batchsizes.go                tracking whether the recent batches were large
+//	segmentlist.go               the in-memory metadata of the segments
+//
+// File formats, each documented above its codec:
+//
+//	batch.go, segment.go         batches and segments
+//	idfile.go, manifest.go       the ID file and the BASE file
+//	tlx.go                       compressed segments
+//	codec.go, header.go          the encodings that these formats share
+//
+// Reading:
+//
+//	cache.go                     the most recent entries, in memory
+//	index.go                     the byte ranges that may contain an instance
+//	read.go, lookup.go           the job that reads entries from disk, and locating them
+//
+// Startup:
+//
+//	open.go                      Open
+//	chain.go, scan.go            finding the segments, and the batches in them
+//	classify.go                  deciding whether a batch is torn or damaged
+//	recover.go                   rebuilding the state of the log
+//	damage.go, bounds.go         the entries that are lost, and those that remain usable
+//	checkpoint.go                reconciling the log with the state machine
+//	carry.go                     copying the newest segment into its replacement
+//	fingerprint.go               comparing the damage that two reads of that segment find
+//
+// Maintenance and offline tools:
+//
+//	maintenance.go, compress.go  retention, and the compression of segments
+//	space.go                     the reserve file and the preallocated next segment
+//	install.go                   continuing from an installed snapshot
+//	scrub.go, rewrite.go         finding and repairing damage while the log is open
+//	inspect.go                   the state that Open would recover
+//	dump.go, ls.go, verify.go    listing records and segments, and verifying the whole log
+//	salvage.go                   an index of everything that can still be read
 //
 // DESIGN.md explains the design decisions and the rejected alternatives.
 package tlog

@@ -12,9 +12,9 @@
 //
 // # Reading order
 //
-//	waiting.go     why a node cannot take part in its cluster
-//	errors.go      the errors of requests
-//	members.go     refused and delayed changes of membership, and nodes without a vote
-//	damage.go      damaged and unreadable files
-//	clock.go       a clock that differs from the time of the log
+//	waiting.go  why a node cannot take part in its cluster
+//	errors.go   the errors of requests
+//	members.go  refused and delayed changes of membership, and nodes without a vote
+//	damage.go   damaged and unreadable files
+//	clock.go    a clock that differs from the time of the log
 package advice

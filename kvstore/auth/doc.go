@@ -28,6 +28,7 @@
 //	keyset.go        roles on sets of keys, such as the keys of a lease
 //	change.go        changes to users
 //	certificates.go  revoked certificates, and the protection of the last admin
+//	revoked.go       taking away from a policy what later policies no longer allow
 //	limits.go        each user's share of replicated resources
 //	login.go         passwords, and the tokens that prove them
 //	tokenuses.go     the expiry of tokens that are not used

@@ -19,9 +19,9 @@
 //
 // # Reading order
 //
-//	feed.go       the immutable changes of a range of instances
-//	recorder.go   recording changes within a memory limit
-//	watcher.go    building the next message of changes for one watcher
-//	content.go    building messages while the contents of the prefix are sent
-//	index.go      the index of a node's watchers by prefix
+//	feed.go      the immutable changes of a range of instances
+//	recorder.go  recording changes within a memory limit
+//	watcher.go   building the next message of changes for one watcher
+//	content.go   building messages while the contents of the prefix are sent
+//	index.go     the index of a node's watchers by prefix
 package changefeed

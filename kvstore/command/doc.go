@@ -27,15 +27,19 @@
 //
 // # Reading order
 //
-//	update.go      updates
-//	query.go       queries and range bounds
-//	result.go      results and return codes
-//	codec.go       the encoding of updates
-//	limits.go      size limits
-//	function.go    the contract of user functions
-//	describe.go    human-readable descriptions
-//	user.go        user names and roles (package auth has the rules)
-//	userchange.go  updates that change users
-//	caller.go      attaching the caller's identity to a command
-//	feature.go     optional features, and the envelope of MVCC updates
+//	update.go       updates
+//	query.go        queries and range bounds
+//	result.go       results and return codes
+//	codec.go        the encoding of updates
+//	limits.go       size limits
+//	function.go     the contract of user functions
+//	describe.go     human-readable descriptions
+//	user.go         user names and roles (package auth has the rules)
+//	userchange.go   updates that change users
+//	certificate.go  the fingerprints of certificates
+//	password.go     the stored form of passwords
+//	caller.go       attaching the caller's identity to a command
+//	feature.go      optional features, and the envelope of MVCC updates
+//	load.go         bulk loads, and read-only requests to the MVCC store
+//	owners.go       listing the owners of leases
 package command

@@ -25,15 +25,40 @@
 //
 // # Reading order
 //
-//   - API: tree.go, changes.go, errors.go, digest.go, second.go.
-//   - File format: page.go, cell.go, blob.go, pack.go, split.go, meta.go, extra.go.
-//   - Reads: root.go, value.go, cursor.go, pagereader.go, cache.go, readahead.go.
-//   - Checkpoints: checkpoint.go (phases and slices), merge.go (applying changes to the old tree),
-//     window.go (batches of edits, relocation), move.go (Edit.Source), builder.go (building
-//     new pages bottom-up), writer.go.
-//   - Free space: allocator.go (in memory), freelist.go (on disk), vacuum.go (shrinking the file).
-//   - Whole-file operations: bulkload.go (loading a snapshot), check.go, dump.go, salvage.go,
-//     scrub.go.
+// The API:
+//
+//	tree.go, errors.go            opening and creating a store file, and the errors
+//	changes.go                    the changes that a checkpoint applies
+//	digest.go                     checksums of sets of entries
+//	second.go                     the second tree of a file
+//
+// The file format:
+//
+//	page.go, cell.go              pages and their cells
+//	blob.go, pack.go, split.go    values in blobs, values in packs, and split values
+//	meta.go, extra.go             the metadata of a checkpoint
+//
+// Reads:
+//
+//	root.go, value.go, cursor.go  a view of one checkpoint, its values, and iteration
+//	pagereader.go, cache.go       reading and caching pages
+//	readahead.go                  reading several parts of the file in parallel
+//
+// Checkpoints and free space:
+//
+//	checkpoint.go                 phases and slices
+//	merge.go                      applying changes to the old tree
+//	window.go                     batches of edits, and relocation
+//	move.go                       Edit.Source
+//	builder.go, writer.go         building new pages bottom-up, and writing them
+//	allocator.go, freelist.go     the free pages, in memory and on disk
+//	vacuum.go                     shrinking the file
+//
+// Operations on a whole file:
+//
+//	bulkload.go                   loading a snapshot
+//	check.go, scrub.go            verifying a file, at once or in steps
+//	dump.go, salvage.go           describing a file, and reading one that may be damaged
 //
 // Package treetest simulates a power loss at every disk operation. DESIGN.md explains the design
 // decisions.

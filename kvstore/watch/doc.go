@@ -6,9 +6,9 @@
 //
 // # Reading order
 //
-//	token.go      resume tokens
-//	change.go     sets, deletes and prefix deletions, and their encoding
-//	part.go       the framing of messages
-//	receiver.go   assembling parts into batches, across reconnects
-//	copy.go       a local map that is kept up to date by batches
+//	token.go     resume tokens
+//	change.go    sets, deletes and prefix deletions, and their encoding
+//	part.go      the framing of messages
+//	receiver.go  assembling parts into batches, across reconnects
+//	copy.go      a local map that is kept up to date by batches
 package watch

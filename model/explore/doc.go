@@ -73,21 +73,21 @@
 //
 // # Reading order
 //
-//	bounds          limits of the search
-//	cluster         the nodes and their genesis
-//	timers          frozen time
-//	disk            the disk, and the effect of power loss
-//	node_state      interning of node states, messages and values
-//	step            the host that applies one input to one node
-//	check_local     rules for one node: durability before sending, P1a, P1b
-//	check_global    rules for the cluster: agreement, P2c, commit
-//	locality        two datacentres, and waivers
-//	members         replacement of a voter
-//	oracle          the next-state relation of the specification
-//	global_state    global states, and reply-only deliveries
-//	dead            removal of dead messages
-//	search          breadth-first search
-//	seen            the set of visited states
-//	stats           progress and results
-//	path, describe  printing and replaying counterexamples
+//	bounds.go             limits of the search
+//	cluster.go            the nodes and their genesis
+//	timers.go             frozen time
+//	disk.go               the disk, and the effect of power loss
+//	node_state.go         interning of node states, messages and values
+//	step.go               the host that applies one input to one node
+//	check_local.go        rules for one node: durability before sending, P1a, P1b
+//	check_global.go       rules for the cluster: agreement, P2c, commit
+//	locality.go           two datacentres, and waivers
+//	members.go            replacement of a voter
+//	oracle.go             the next-state relation of the specification
+//	global_state.go       global states, and reply-only deliveries
+//	dead.go               removal of dead messages
+//	search.go             breadth-first search
+//	seen.go               the set of visited states
+//	stats.go              progress and results
+//	path.go, describe.go  printing and replaying counterexamples
 package explore

@@ -14,5 +14,11 @@
 //
 // The set Node consists of exactly the mentioned nodes.
 //
-// Reading order: proved.go, map.go, nodeset.go, quantifier.go, explain.go and module.go.
+// # Reading order
+//
+//	proved.go           actions and rules
+//	map.go, nodeset.go  total functions, and sets of nodes
+//	quantifier.go       the evaluation of universal quantifiers
+//	explain.go          the values that make a guard or a property false
+//	module.go           the generated translation of the module
 package proved

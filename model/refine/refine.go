@@ -6,7 +6,17 @@
 // spec-step check), and the explorer does it for every transition. This package only chooses the
 // arguments of the actions. The guards and the effects come from the proved text.
 //
-// Reading order: refine.go, step.go, disk.go, catchup.go, lease.go, members.go, invariants.go and disaster.go.
+// # Reading order
+//
+//	refine.go      the state of the specification in one run
+//	step.go        checking one event
+//	disk.go        writes, and the moment at which they become durable
+//	catchup.go     catching up with committed instances
+//	lease.go       clocks and grants
+//	members.go     the voters of each epoch
+//	invariants.go  evaluating the invariants
+//	disaster.go    the faults that the proof does not cover
+//	describe.go    the descriptions of events in failure reports
 package refine
 
 import (

@@ -5,8 +5,12 @@
 // The package shares its types with package mvcc, but no logic. Requests must have passed
 // mvcc.Check, stay well below the size limits, and specify their lease IDs explicitly.
 //
-// Reading order: model.go, keys.go, access.go (permissions), watch.go (checking of watch
-// streams).
+// # Reading order
+//
+//	model.go   the store with its complete history
+//	keys.go    selecting entries and reading their fields
+//	access.go  permissions
+//	watch.go   checking of watch streams
 package revisions
 
 import (

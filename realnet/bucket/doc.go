@@ -9,11 +9,11 @@
 //
 // Names with an element that starts with a dot are reserved for this package, and are not listed.
 //
-// The files, in reading order:
+// # Reading order
 //
-//	bucket.go       Open, and the readers and writers
-//	call.go         interruption and stall detection
-//	directory.go    the driver for a local or NFS directory
-//	s3.go           the driver for S3
-//	s3client.go     the endpoint, credentials and HTTP transport
+//	bucket.go     Open, and the readers and writers
+//	call.go       interruption and stall detection
+//	directory.go  the driver for a local or NFS directory
+//	s3.go         the driver for S3
+//	s3client.go   the endpoint, credentials and HTTP transport
 package bucket

@@ -13,8 +13,8 @@
 //
 // # Reading order
 //
-//	bundle, files   a loaded set of certificates, and reloading it
-//	dial            the client side of a connection
-//	protocol        TLS versions and cipher suites
-//	explain         translating crypto/tls errors into messages for operators
+//	bundle.go, files.go  a loaded set of certificates, and reloading it
+//	dial.go              the client side of a connection
+//	protocol.go          TLS versions and cipher suites
+//	explain.go           translating crypto/tls errors into messages for operators
 package certs

@@ -101,15 +101,18 @@
 //	        ▼    │ master             └─── deliver ◄── readLoop ◄────┘
 //	        finder ◄── nodes ── directory
 //
-// The source files, in reading order:
+// # Reading order
 //
 //	client.go             Config, New and Close
 //	calls.go              one method per read and update
 //	sequence.go, scan.go  atomic sequences and paginated iteration
+//	limits.go             checking the limits of a request before it is sent
 //	watch.go              watches
 //	tls.go                certificates
 //	admin.go              Admin, and its commands for nodes
-//	admin_*.go            users and roles, optional features, and bulk loads
+//	admin_users.go        the commands for users and roles
+//	admin_features.go     the commands for optional features
+//	admin_load.go         the commands for bulk loads
 //	retry.go              request routing and retries
 //	endpoints.go          learning the cluster ID and node names from addresses
 //	incarnation.go        distinguishing clusters that have the same ID
@@ -119,6 +122,7 @@
 //	directory.go          the set of known nodes, updated from the membership
 //	pool.go               the connection pools of a node
 //	conn.go               a pipelined connection
-//	usertimeout_*.go      the TCP user timeout
+//	usertimeout_linux.go  the TCP user timeout
+//	usertimeout_other.go  its absence on other systems
 //	errors.go             error values and types
 package client

@@ -5,7 +5,7 @@
 // The JSON field names are part of the client protocol and of the responses of the admin port, and
 // must not change.
 //
-// The source files, in reading order:
+// # Reading order
 //
 //	members.go   Membership, the report of one node, which contains most of the other types
 //	health.go    the state of a node

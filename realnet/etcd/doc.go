@@ -22,19 +22,22 @@
 //
 // # Reading order
 //
-//	server, methods                 starting and stopping, and the table of methods for both protocols
-//	listener, conn                  detection of the protocol, and connections
-//	admit, call                     the limits on concurrent calls, and the steps of every call
-//	identify, auth, session         tokens, password checks, and the logins of a connection
-//	kv, convert, errors             the KV service, and conversion of messages and errors
-//	store, node, reads              authorization and updates, event loop calls, linearizable reads
-//	watch, watchstream, watchround  single watchers, watch streams, and reading their events
-//	lease, keepalive, cluster       the Lease, Cluster and Maintenance services
-//	lock, lockwaiter, lockwatch     the Lock and Election services, which run the rules of package locks
-//	moveleader, unsupported         leadership transfers, and the alternatives to the missing calls
-//	snapshot                        the Snapshot call, which converts one of the node's backups
-//	pages, health, stats            the HTTP pages, the health service of gRPC, and metrics
-//	internal/transport              the contract between the services and the protocols
-//	internal/h2                     HTTP/2 and gRPC: frames, streams and flow control
-//	internal/gateway                JSON over HTTP
+//	server.go, methods.go                    starting and stopping, and the table of methods for both protocols
+//	listener.go, conn.go                     detection of the protocol, and connections
+//	admit.go, call.go                        the limits on concurrent calls, and the steps of every call
+//	identify.go, auth.go, session.go         tokens, password checks, and the logins of a connection
+//	kv.go, convert.go, errors.go             the KV service, and conversion of messages and errors
+//	store.go, node.go, reads.go              authorization and updates, event loop calls, linearizable reads
+//	watch.go, watchstream.go, watchround.go  single watchers, watch streams, and reading their events
+//	lease.go, keepalive.go, cluster.go       the Lease, Cluster and Maintenance services
+//	lock.go, lockwaiter.go, lockwatch.go     the Lock and Election services, which run the rules of package locks
+//	moveleader.go, unsupported.go            leadership transfers, and the alternatives to the missing calls
+//	snapshot.go                              the Snapshot call, which converts one of the node's backups
+//	pages.go, health.go, stats.go            the HTTP pages, the health service of gRPC, and metrics
+//
+// # Subpackages
+//
+//	internal/transport  the contract between the services and the protocols
+//	internal/h2         HTTP/2 and gRPC: frames, streams and flow control
+//	internal/gateway    JSON over HTTP
 package etcd

@@ -27,8 +27,8 @@
 //
 // # Reading order
 //
-//	host      the contracts, and the methods for other goroutines
-//	loop      the event loop
-//	mailbox   the queue of inputs
-//	workers   the goroutines that run jobs
+//	host.go     the contracts, and the methods for other goroutines
+//	loop.go     the event loop
+//	mailbox.go  the queue of inputs
+//	workers.go  the goroutines that run jobs
 package host

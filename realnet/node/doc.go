@@ -14,7 +14,7 @@
 //
 // # Reading order
 //
-//	config    the settings, and the choice of free ports
-//	node      opening, reopening and closing
-//	rejoin    the decision to give up unreadable files
+//	config.go  the settings, and the choice of free ports
+//	node.go    opening, reopening and closing
+//	rejoin.go  the decision to give up unreadable files
 package node

@@ -5,7 +5,12 @@
 // Files are created with mode 0600 and directories with mode 0700. A path name cannot escape the
 // root, but symbolic links below the root are followed and are the operator's responsibility.
 //
-// Read osdisk.go first (Disk and its files), then sync_linux.go and sync_other.go (system calls
-// that differ between platforms), openfiles.go (detection of files that are removed while open) and
-// reclaim.go (freeing large files in steps).
+// # Reading order
+//
+//	osdisk.go                     Disk and its files
+//	sync_linux.go, sync_other.go  system calls that differ between platforms
+//	batch.go                      several reads at the same time
+//	direct.go                     direct I/O
+//	openfiles.go                  detection of files that are removed while open
+//	reclaim.go                    freeing large files in steps
 package osdisk

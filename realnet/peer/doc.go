@@ -25,13 +25,13 @@
 //
 // # Reading order
 //
-//	config, transport     configured nodes, Start, Send and Close
-//	directory             adding and removing peers to match the Replica's peer table
-//	peer, dialer          outgoing connections: send queue, writer, dialling and handshake
-//	moved                 closing an outgoing connection when an IP address changes
-//	listener, incoming    incoming connections: handshake, reader and throttling
-//	callers               detecting two processes that use the same node name
-//	recovered             informing the members of a replaced cluster during the handshake
-//	version               protocol version negotiation
-//	status                connection status for the admin port
+//	config.go, transport.go   configured nodes, Start, Send and Close
+//	directory.go              adding and removing peers to match the Replica's peer table
+//	peer.go, dialer.go        outgoing connections: send queue, writer, dialling and handshake
+//	moved.go                  closing an outgoing connection when an IP address changes
+//	listener.go, incoming.go  incoming connections: handshake, reader and throttling
+//	callers.go                detecting two processes that use the same node name
+//	recovered.go              informing the members of a replaced cluster during the handshake
+//	version.go                protocol version negotiation
+//	status.go                 connection status for the admin port
 package peer

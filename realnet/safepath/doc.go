@@ -19,7 +19,8 @@
 //
 // # Reading order
 //
-//	trust.go    finding the trusted part of a path
-//	open.go     opening, creating and removing
-//	replace.go  replacing a file atomically
+//	trust.go                          finding the trusted part of a path
+//	open.go                           opening, creating and removing
+//	replace.go                        replacing a file atomically
+//	search_linux.go, search_other.go  opening a directory in order to search it
 package safepath

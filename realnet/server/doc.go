@@ -11,8 +11,7 @@
 //	operators <--> admin  <--requests, status--> +------+
 //
 // The ports share package guard (admission control, connection slots, rate-limited warnings and the
-// audit log) and package metrics (histograms).
-// Package tlslistener wraps each port that uses TLS and
+// audit log) and package metrics (histograms). Package tlslistener wraps each port that uses TLS and
 // provides the caller's identity. Package epoll allows a few goroutines to serve the small requests
 // of all clients. Package watchers wakes the watchers of all ports.
 //
@@ -43,16 +42,19 @@
 //
 // # Reading order
 //
-//	config, server, listen        configuration, startup and shutdown
-//	configfile                    the conversion of a configuration file
-//	environment                   the clock, connections and randomness that a simulation replaces
-//	protection, protectionlog     TLS setup, and warnings about certificates and users
-//	network, handler              the connection of the host to the peer transport and the ports
-//	backend, admin, backup, head  the methods used by packages native and admin
-//	archive                       continuous backup, whose destinations are in package bucket
-//	etcd                          the methods used by package etcd
-//	disks, splitdisk, resources   directories, disk space and memory
-//	monitor                       the published status and statistics
-//	lag, hanging, jobmeter        detecting slow nodes and slow jobs
-//	mutants                       enabling injected bugs, in test builds only
+//	config.go, server.go, listen.go           configuration, startup and shutdown
+//	startup.go                                the log position that a node must reach after startup
+//	reopen.go                                 stopping in order to be reopened, and the files of a stopped node
+//	configfile.go                             the conversion of a configuration file
+//	environment.go                            the clock, connections and randomness that a simulation replaces
+//	protection.go, protectionlog.go           TLS setup, and warnings about certificates and users
+//	network.go, handler.go                    the connection of the host to the peer transport and the ports
+//	backend.go, admin.go, backup.go, head.go  the methods used by packages native and admin
+//	archive.go                                continuous backup, whose destinations are in package bucket
+//	etcd.go                                   the methods used by package etcd
+//	backup_convert.go                         converting a backup for package etcd
+//	disks.go, splitdisk.go, resources.go      directories, disk space and memory
+//	monitor.go                                the published status and statistics
+//	hanging.go, jobmeter.go                   detecting hung jobs, and measuring the progress of background work
+//	mutants.go                                enabling injected bugs, in test builds only
 package server

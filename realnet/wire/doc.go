@@ -31,19 +31,21 @@
 //
 // # Reading order
 //
-//	op.go           opcodes and the field layout of each command
-//	messages.go     fixed error messages
-//	prologue.go     the connection prologue, and the hint for HTTP clients
-//	identify.go     protocol extension for clients that do not know the cluster ID
-//	scan.go         Scanner, which finds command boundaries in a byte stream
-//	request.go      command decoding
-//	encode.go       command encoding
-//	sequence.go     encoding and decoding of the SEQUENCE payload
-//	response.go     response encoding
-//	reply.go        response decoding, using replyreader.go
-//	users.go        protocol extension for users and roles
-//	features.go     protocol extension for optional features
-//	watch.go        protocol extension for watches
-//	stats.go        the STATISTICS payload
-//	codec.go        primitive types
+//	op.go                     opcodes and the field layout of each command
+//	messages.go               fixed error messages
+//	prologue.go               the connection prologue, and the hint for HTTP clients
+//	identify.go               protocol extension for clients that do not know the cluster ID
+//	scan.go                   Scanner, which finds command boundaries in a byte stream
+//	request.go                command decoding
+//	encode.go                 command encoding
+//	sequence.go               encoding and decoding of the SEQUENCE payload
+//	response.go               response encoding
+//	reply.go, replyreader.go  response decoding
+//	users.go                  protocol extension for users and roles
+//	features.go               protocol extension for optional features
+//	watch.go                  protocol extension for watches
+//	backup.go                 protocol extension for backups
+//	load.go                   protocol extension for bulk loads
+//	stats.go                  the STATISTICS payload
+//	codec.go                  primitive types
 package wire

@@ -1,5 +1,43 @@
 // Package cli implements the arakoon-sim command. It is located below sim because it needs the
 // simulator's internal packages. Unlike them, it uses files, processes and the real clock.
+//
+// # Reading order
+//
+// The command line, and single runs:
+//
+//	main.go, usage.go                  the list of commands, and the exit codes
+//	runid.go, source.go                identifying a run by its ID or by a schedule file
+//	run.go, run_steps.go               run and replay, and the steps of a scenario file
+//	report.go                          the report of a failure
+//	show.go, serve.go                  show, and its editable page
+//	shrink.go                          shrink, which reduces a failing run to a short schedule
+//	trace.go                           trace, which writes a run as steps of the TLA+ specification
+//	interrupt.go, cpuprofile.go        signals, and CPU profiles
+//
+// Seed sweeps:
+//
+//	fuzz.go                            fuzz, which runs many seeds until one fails
+//	profile.go, seeds.go               the named sets of defaults, and the queue of seeds
+//	runner.go, process.go, worker.go   running seeds in worker processes
+//	watchdog.go, memory.go             ending a worker that hangs or uses too much memory
+//	tally.go, cost.go, targets.go      the results, their CPU time, and the coverage targets
+//	explain.go                         shrinking and reporting the failures
+//	summary.go, reportfiles.go         progress lines, summaries and report files
+//	merge.go                           merge, which combines the reports of several shards
+//	merge_reports.go, merge_groups.go  reading those reports, and grouping their failures
+//	sweep.go                           running tests in parallel for the other commands
+//
+// Other commands:
+//
+//	mutants.go, mutants_seek.go        verifying that each injected bug is detected, and finding a seed for it
+//	inject.go, inject_off.go           enabling injected bugs, in builds with and without the mutants tag
+//	scenarios.go                       running the scripted scenarios
+//	explore.go                         exploring all interleavings of a small cluster
+//	power.go                           testing a power loss at every disk operation of a fixed run
+//	tree.go, flip.go                   testing the store's tree against power losses and bit flips
+//	coverage.go                        reporting how often each fault and each coverage mark occurs
+//	checks.go, phrases.go              listing the checks, and the sentences of schedule files
+//	site.go                            adding the page to the static site
 package cli
 
 import (

@@ -71,7 +71,7 @@
 //	etcdsim           etcd's client
 //	server            the tests that use all of this to check Arakoon itself
 //
-// Read the files of this package in this order:
+// # Reading order
 //
 //	run.go, flags.go                     running the seeds of a test
 //	cluster.go, faults.go, invariant.go  the methods of Cluster

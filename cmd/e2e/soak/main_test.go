@@ -20,19 +20,19 @@
 // password must be refused. After the writers have stopped, a restore from the archive must equal the
 // live state. That includes a lease and a password that the previous release has stored.
 //
-// The files, in reading order:
+// # Reading order
 //
-//	soak_test.go       the phases and the restore
-//	faults_test.go     the faults, and the evidence that each one took effect
-//	workload_test.go   the clients, and the piecewise check of their histories
-//	watch_test.go      the watchers and their checks
-//	session_test.go    the clients that run the checks of the next three files
-//	lease_test.go      the leases
-//	lock_test.go       the lock
-//	login_test.go      the passwords and tokens
-//	protocol_test.go   the three protocols
-//	usage_test.go      the growth of the nodes
-//	control_test.go    the negative controls
+//	soak_test.go      the phases and the restore
+//	faults_test.go    the faults, and the evidence that each one took effect
+//	workload_test.go  the clients, and the piecewise check of their histories
+//	watch_test.go     the watchers and their checks
+//	session_test.go   the clients that run the checks of the next three files
+//	lease_test.go     the leases
+//	lock_test.go      the lock
+//	login_test.go     the passwords and tokens
+//	protocol_test.go  the three protocols
+//	usage_test.go     the growth of the nodes
+//	control_test.go   the negative controls
 //
 // The suite needs Linux, git, tar and a clone with the full history.
 package soak

@@ -8,5 +8,6 @@
 //	user_cmd.go           user and role
 //	token_file.go         the first and the last admin of a cluster without TLS
 //	user_password_cmd.go  user passwd
+//	user_cert_cmd.go      replacing and revoking the certificates of a user
 //	user_leases_cmd.go    user leases
 package accesscmd

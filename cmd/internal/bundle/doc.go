@@ -12,7 +12,7 @@
 // A cluster without TLS has no certificates or keys. A bundle is neither encrypted nor signed, so it
 // must be copied over a secure channel, such as SSH.
 //
-// The files, in reading order:
+// # Reading order
 //
 //	bundle.go   the contents of a bundle, and their validation
 //	archive.go  the file format

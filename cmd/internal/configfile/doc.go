@@ -1,9 +1,10 @@
 // Package configfile locates, generates and edits a cluster's configuration file, so that users do
 // not have to write one by hand.
 //
-// The files, in reading order:
+// # Reading order
 //
 //	locate.go  the default configuration file and the default node
+//	dev.go     announcing the development cluster as the user's last default
 //	single.go  the file generated for a node that is started without one
 //	write.go   generating a new file
 //	nodes.go   adding and moving nodes in an existing file

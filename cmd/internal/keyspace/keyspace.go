@@ -3,6 +3,8 @@
 // Both are reached through the client port, so the etcd key space needs no further address or
 // credentials, and package client finds the master and retries for both.
 //
+// # Reading order
+//
 //	keyspace.go    the interface
 //	native.go      the native key space
 //	etcd.go        reads and updates of the etcd key space

@@ -13,13 +13,13 @@
 // On Linux, the kernel kills the child processes when the parent exits for any reason
 // (proc_linux.go). Nodes are never restarted automatically.
 //
-// The files, in reading order:
+// # Reading order
 //
-//	cluster.go             Options, Open, Close
-//	layout.go, edit.go     generating cluster.ini, and adding and removing nodes
-//	process.go             starting, signalling and stopping a node
-//	proc_*.go              killing the children when the parent exits
-//	status.go              querying the nodes, and waiting for a state
-//	etcd.go                enabling the etcd API
-//	usage.go               memory and disk usage
+//	cluster.go                    Options, Open, Close
+//	layout.go, edit.go            generating cluster.ini, and adding and removing nodes
+//	process.go                    starting, signalling and stopping a node
+//	proc_linux.go, proc_other.go  killing the children when the parent exits
+//	status.go                     querying the nodes, and waiting for a state
+//	etcd.go                       enabling the etcd API
+//	usage.go                      memory and disk usage
 package localcluster

@@ -6,7 +6,7 @@
 //	configuration ─► RunSurvey ─► Best ─► Changer.Do ─► the master's admin port
 //	                               └────► File, Warnings
 //
-// The files, in reading order:
+// # Reading order
 //
 //	survey.go    discovers the members and compares them with the configuration file
 //	file.go      generates a configuration file that matches the membership
@@ -14,4 +14,5 @@
 //	change.go    sends a membership request to the master and waits for its completion
 //	outcome.go   determines from a membership whether a request has completed
 //	stop.go      checks whether a node can be stopped without losing availability
+//	recovery.go  checks the nodes and their addresses before a recovery
 package members

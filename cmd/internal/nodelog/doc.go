@@ -1,6 +1,11 @@
 // Package nodelog writes the diagnostic log of a running node to files or the console, and keeps
 // recent lines for the crash log. Output is buffered so that a slow sink cannot block the node.
 //
-// Read log.go (sinks and levels), handlers.go (filtering, and the line format of the OCaml
-// Arakoon), crashlog.go (recent lines), then file.go (rotation) and spool.go (asynchronous output).
+// # Reading order
+//
+//	log.go       sinks and levels
+//	handlers.go  filtering, and the line format of the OCaml Arakoon
+//	crashlog.go  recent lines
+//	file.go      rotation
+//	spool.go     asynchronous output
 package nodelog

@@ -13,11 +13,15 @@
 // Numbers are encoded in little-endian order. A string is an int32 length followed by the bytes. An
 // option is either the byte 0, or the byte 1 followed by a string.
 //
-// The files, in reading order:
+// # Reading order
 //
-//	log     value.go (entry contents), logfile.go (one file), log.go (selecting files and entries)
-//	store   store.go, dump.go, quoted.go, cabinet.go (the B+tree), cabinethash.go (its hash table)
-//	errors  corruption.go
+//	value.go                    the contents of log entries
+//	logfile.go                  reading one log file
+//	log.go                      selecting log files and entries
+//	store.go                    reading a store
+//	dump.go, quoted.go          reading the output of --dump-store, and its quoted strings
+//	cabinet.go, cabinethash.go  the B+tree of a Tokyo Cabinet file, and its hash table
+//	corruption.go               errors for malformed input
 //
 // Package ocamltest writes logs in these formats.
 package ocaml

@@ -9,8 +9,13 @@
 // input has been verified. It is sent as ordinary client updates, so it is replicated and made
 // durable in the usual way.
 //
-// The files, in reading order:
+// # Reading order
 //
-//	reading  replay.go, execute.go, scratch.go, content.go (digests, warnings)
-//	writing  cluster.go, nodes.go, pipe.go
+//	replay.go   reading and verifying the files of the OCaml node
+//	execute.go  executing one update with the semantics of the OCaml Arakoon
+//	scratch.go  an ordered map that can grow larger than memory
+//	content.go  the result of the replay, with its digests and warnings
+//	cluster.go  importing into a running cluster
+//	nodes.go    importing into a new cluster whose nodes are not running
+//	pipe.go     an in-memory listener for connections from this process
 package ocamlimport

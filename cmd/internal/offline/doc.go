@@ -2,6 +2,11 @@
 // directory and keeps all changes in memory, so the node's own code, including recovery, can run on
 // the files without modifying them. No write permission is required.
 //
-// Read disk.go (the directory), content.go (a copy-on-write file), then running.go (detecting a
-// running node) and store.go (inspecting a store file).
+// # Reading order
+//
+//	disk.go         the directory
+//	content.go      a copy-on-write file
+//	directories.go  opening the directories of stopped nodes, and closing them together
+//	running.go      detecting a running node
+//	store.go        inspecting a store file
 package offline

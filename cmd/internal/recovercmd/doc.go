@@ -2,5 +2,8 @@
 // recover" uses the files of survivors, and "arakoon restore" uses a backup. Package recovery writes the
 // files. The commands check that this is safe, ask for consent, and report what is kept and lost.
 //
-// Read recover_cmd.go and recover_report.go, and then restore_cmd.go and restore_report.go.
+// # Reading order
+//
+//	recover_cmd.go, recover_report.go  cluster recover, and its report
+//	restore_cmd.go, restore_report.go  restore, and its report
 package recovercmd

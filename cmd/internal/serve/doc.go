@@ -7,5 +7,6 @@
 //	server.go         the command, and the life of a node from its start to its shutdown
 //	startup_error.go  the checks before a start, and the exit code of a failed start
 //	single.go         a single node without a configuration file
+//	etcd.go           a node that is started with etcd's flags
 //	crash.go          keeping blocked standard streams from blocking the node
 package serve

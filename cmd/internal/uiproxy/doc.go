@@ -16,6 +16,9 @@
 //     Sec-Fetch-Site must not name another origin, which includes another port of this machine.
 //   - Only GET requests for a fixed list of pages are forwarded, without the browser's headers.
 //
-// Read access.go for these rules, forward.go for requests to the nodes, and browser.go for starting
-// a browser.
+// # Reading order
+//
+//	access.go   the rules above
+//	forward.go  requests to the nodes
+//	browser.go  starting a browser
 package uiproxy

@@ -45,4 +45,13 @@
 // All mutations are compiled into a single binary from instrumented copies of the sources in
 // bin/.mutated. The copies call package sim/mutants/mutant, which enables the mutation that the
 // environment variable ARAKOON_MUTANT selects.
+//
+// # Reading order
+//
+//	main.go        the command line
+//	tree.go        the original sources, the patches and the patched copies
+//	random.go      the command "mutate random"
+//	instrument.go  rewriting one file so that each mutation can be enabled at run time
+//	changes.go     the packages to mutate, and building the instrumented simulator
+//	campaign.go    testing a random sample of mutations
 package main

@@ -13,6 +13,15 @@
 //
 // The last line of output is a summary. The exit status is 1 if a check failed and 2 if it could not
 // be run.
+//
+// # Reading order
+//
+//	main.go            the command line, and running the selected checks
+//	obligation.go      the steps of the induction
+//	solver.go          installing and running the solvers
+//	controls.go        negative controls, each of which removes one rule from the module
+//	counterexample.go  finding counterexamples in finite instances
+//	generate.go        writing the Go translation of the module
 package main
 
 import (

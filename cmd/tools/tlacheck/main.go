@@ -17,6 +17,18 @@
 //
 // The last line of output is "models=N passed=N failed=N seconds=S". The exit status is 1 if a
 // model failed and 2 if the check could not be run.
+//
+// # Reading order
+//
+//	main.go                   the command line
+//	models.go                 the bounded models and their expected results
+//	run.go                    running TLC on the models
+//	output.go                 parsing the output of TLC
+//	report.go                 printing the results
+//	checked.go                the fingerprint of the specifications at the last successful check
+//	traces.go, traces_run.go  validating simulator runs against TLogCore
+//	tracedata.go              the batches of runs that TLC receives
+//	corrupt.go                the corruptions of a trace that validation must detect
 package main
 
 import (

@@ -50,12 +50,13 @@
 //
 // # Reading order
 //
-//   - mem.go: Mem, the disk itself.
-//   - image.go: copy-on-write file contents.
-//   - pending.go: pending operations and power loss.
-//   - outcomes.go: enumeration of the states that a power loss can produce.
-//   - faults.go: crashes, bad reads and full disks.
-//   - writeback.go: sync and writeback failures.
-//   - corruption.go and misdirect.go: corruption of durable data.
-//   - freed.go: exposure of data from deleted files.
+//	mem.go                       Mem, the disk itself
+//	image.go                     copy-on-write file contents
+//	pending.go                   pending operations and power loss
+//	outcomes.go                  enumeration of the states that a power loss can produce
+//	faults.go                    crashes, bad reads and full disks
+//	writeback.go                 sync and writeback failures
+//	corruption.go, misdirect.go  corruption of durable data
+//	freed.go                     exposure of data from deleted files
+//	digest.go                    a checksum of all visible files
 package simdisk

@@ -44,7 +44,10 @@
 //
 // # Reading order
 //
-// lessor.go (the methods called by the state machine and the Replica), query.go, leases.go,
-// compaction.go, enable.go (enabling the MVCC store without a client's request), initialadmin.go
-// (adding the first user).
+//	lessor.go        the methods called by the state machine and the Replica
+//	query.go         queries for the state of a lease
+//	leases.go        the deadlines of leases
+//	compaction.go    automatic compaction
+//	enable.go        enabling the MVCC store without a client's request
+//	initialadmin.go  adding the first user
 package lessor

@@ -3,6 +3,10 @@
 // operation and a full disk at every write, and compares the recovered file with a model. Each seed
 // determines one history.
 //
-// Read history.go (the workload), crash.go (power loss injection and recovery checks), full.go (full
-// disks and retries) and model.go (the expected contents of the file).
+// # Reading order
+//
+//	history.go  the workload
+//	crash.go    power loss injection and recovery checks
+//	full.go     full disks and retries
+//	model.go    the expected contents of the file
 package treetest

@@ -9,7 +9,11 @@
 // By default, certificates expire together with the signing CA. They do not contain the cluster
 // name, because a node presents its certificate to unauthenticated clients. Keys use ECDSA P-256.
 //
-// Reading order: authority (the CA), issue (certificates), files.
+// # Reading order
+//
+//	authority.go  the CA
+//	issue.go      issuing certificates
+//	files.go      reading and writing certificates and keys
 package authority
 
 import (

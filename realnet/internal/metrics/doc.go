@@ -2,5 +2,8 @@
 //
 //	job --> Stopwatch --> Histogram <-- request
 //
-// Read histogram.go first, then stopwatch.go.
+// # Reading order
+//
+//	histogram.go  counting durations in buckets
+//	stopwatch.go  measuring jobs that run one at a time
 package metrics

@@ -15,5 +15,11 @@
 // The client ports also use their free connection slots for handshakes, so that a burst of
 // thousands of clients waits for the CPU instead of being evicted.
 //
-// Reading order: port, handshake, conn, semaphore, removed.
+// # Reading order
+//
+//	port.go       the settings and statistics of one port
+//	handshake.go  detecting TLS, and the handshake
+//	conn.go       an admitted connection, and the identity of its client
+//	semaphore.go  the limit on concurrent handshakes
+//	revoked.go    closing the connections whose certificates have been revoked
 package tlslistener

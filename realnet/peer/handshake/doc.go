@@ -23,5 +23,9 @@
 // The safety of consensus does not depend on the handshake, but on the incarnations in every
 // envelope.
 //
-// Read handshake.go (hello, welcome) first, then introduction.go and origin.go.
+// # Reading order
+//
+//	handshake.go     the hello and the welcome
+//	introduction.go  the fingerprints of incarnations
+//	origin.go        identifying a cluster to a node of a recovered cluster
 package handshake

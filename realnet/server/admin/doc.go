@@ -19,17 +19,20 @@
 //
 // # Reading order
 //
-//	backend, server, listener   the interface to the node, routes, and connections
-//	access                      authorization for pages, keys and admin requests
-//	requests                    admin requests (POST)
-//	watch                       streaming the changes under a prefix as JSON lines
-//	statuspage, status          the JSON types of /statusz, and the code that fills them
-//	members, votes              the membership, and how many more failures the cluster tolerates
-//	health, metrics             /livez, /readyz and /metrics
-//	etcd                        the etcd sections of /statusz and /metrics
-//	etcdnames                   the metrics that have etcd's names
-//	backup                      requests, status, metrics and log messages of continuous backup
-//	report, survey              reporting this node's health, and querying that of other nodes
-//	index, cards, keys, html    the HTML pages, whose templates are in the directory pages
-//	changelog, events           logging changes of the status, and keeping them for the status page
+//	backend.go, server.go, listener.go    the interface to the node, routes, and connections
+//	shared.go                             the listeners of a node that has no admin port of its own
+//	access.go                             authorization for pages, keys and admin requests
+//	requests.go                           admin requests (POST)
+//	watch.go                              streaming the changes under a prefix as JSON lines
+//	statuspage.go, status.go              the JSON types of /statusz, and the code that fills them
+//	members.go, votes.go                  the membership, and how many more failures the cluster tolerates
+//	health.go, metrics.go                 /livez, /readyz and /metrics
+//	admission.go                          the metrics of the admission controller
+//	etcd.go                               the etcd sections of /statusz and /metrics
+//	etcdnames.go                          the metrics that have etcd's names
+//	backup.go                             requests, status, metrics and log messages of continuous backup
+//	incidents.go, loads.go                unacknowledged incidents, and unfinished bulk loads
+//	report.go, survey.go                  reporting this node's health, and querying that of other nodes
+//	index.go, cards.go, keys.go, html.go  the HTML pages, whose templates are in the directory pages
+//	changelog.go, events.go               logging changes of the status, and keeping them for the status page
 package admin

@@ -32,17 +32,18 @@
 //
 // # Reading order
 //
-//	backend, server, session     the node interface, the listener, and per-connection state
-//	identify                     reporting the cluster ID to a client that lacks it
-//	reader, requests             decoding requests and submitting updates
-//	call, writer                 returning responses from the node loop to the socket
-//	fastpath, eventloop          the fast path for small requests
-//	reads                        consistent and local reads
-//	access, token                authorization, audit logging, and clients that present a token
-//	commands, maintenance        informational commands such as PING, and collapse
-//	backup                       the backup commands
-//	watch, watcher               the WATCH command, and the generation of its messages
-//	large, memory, buffers       memory for large requests, for updates and their responses, and for output
-//	departure                    noticing that a client has left during a read
-//	counters, statistics         the STATISTICS command and metrics
+//	backend.go, server.go, session.go  the node interface, the listener, and per-connection state
+//	identify.go                        reporting the cluster ID to a client that lacks it
+//	shared.go                          serving the native protocol on the listeners of the etcd port
+//	reader.go, requests.go             decoding requests and submitting updates
+//	call.go, writer.go                 returning responses from the node loop to the socket
+//	fastpath.go, eventloop.go          the fast path for small requests
+//	reads.go                           consistent and local reads
+//	access.go, token.go                authorization, audit logging, and clients that present a token
+//	commands.go, maintenance.go        informational commands such as PING, and collapse
+//	backup.go                          the backup commands
+//	watch.go, watcher.go               the WATCH command, and the generation of its messages
+//	large.go, memory.go, buffers.go    memory for large requests, for updates and their responses, and for output
+//	departure.go                       noticing that a client has left during a read
+//	counters.go, statistics.go         the STATISTICS command and metrics
 package native

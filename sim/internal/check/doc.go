@@ -24,29 +24,42 @@
 //
 // # Reading order
 //
-//	registry.go             the list of all checks
-//	checker.go              the state of the checks
-//	events.go               which checks run at which event
-//	protocol.go, lease.go   messages, protocol actions and the master lease
-//	state.go, reads.go      applied state and successful responses
-//	backup.go               the backups that operators read from a node
-//	linearizable.go         the clients' history
-//	recovery*.go            restarts from copies of a disk (sampler.go selects the occasions)
-//	repaired.go             the end of the exceptions for a corrupt disk
-//	gap.go, durable.go      entries that must stay in the log
-//	discard.go              the deletion of a store for lack of space
-//	disaster.go             a majority that is rolled back or lost
-//	hostile.go              forged messages from removed members
-//	logtime.go              the time in proposals
-//	archive*.go             continuous backup
-//	response.go, forward.go deadlines for responses, and valid reasons for errors
-//	overload.go             fairness, early rejection and flow control
-//	failstop.go             valid reasons for a process to exit
-//	nowork.go               work that an event loop iteration has left undone
-//	bounds.go               limits on queues, jobs and files
-//	retention.go            limits on the log that a node keeps
-//	maintenance.go          limits on background work
-//	transfer*.go            the progress of snapshot transfers
-//	liveness*.go            the final phase, in which the cluster must recover
-//	determinism.go          the comparison of two runs
+//	registry.go                     the list of all checks
+//	checker.go                      the state of the checks
+//	events.go                       which checks run at which event
+//	protocol.go, lease.go           messages, protocol actions and the master lease
+//	state.go, reads.go              applied state and successful responses
+//	backup.go                       the backups that operators read from a node
+//	linearizable.go                 the clients' history
+//	recovery.go                     restarts from copies of a disk
+//	sampler.go                      the occasions on which a disk is copied
+//	recovery_damaged.go             such restarts from disks that have lost durable data
+//	recovery_midjob.go              such restarts in the middle of a job or of startup
+//	recovery_whatif.go              such restarts with hypothetical damage
+//	recovery_misread.go             such restarts with hypothetical read errors
+//	repaired.go                     the end of the exceptions for a corrupt disk
+//	gap.go, durable.go              entries that must stay in the log
+//	discard.go                      the deletion of a store for lack of space
+//	disaster.go                     a majority that is rolled back or lost
+//	branches.go                     the votes of nodes on conflicting branches
+//	hostile.go                      forged messages from removed members
+//	logtime.go                      the time in proposals
+//	archive.go                      continuous backup
+//	archive_objects.go              every change to the backup destination
+//	archive_restore.go              the points that are advertised as restorable
+//	response.go, forward.go         deadlines for responses, and valid reasons for errors
+//	overload.go                     fairness, early rejection and flow control
+//	failstop.go                     valid reasons for a process to exit
+//	nowork.go                       work that an event loop iteration has left undone
+//	bounds.go                       limits on queues, jobs and files
+//	retention.go                    limits on the log that a node keeps
+//	maintenance.go                  limits on background work
+//	transfer.go, transfer_rules.go  the progress of snapshot transfers
+//	liveness.go                     the final phase, in which the cluster must recover
+//	liveness_idle.go                its check for election and message storms
+//	liveness_members.go             its check of the membership
+//	liveness_repair.go              its check of the scrub
+//	liveness_archive.go             its check of continuous backup
+//	liveness_shutdown.go            its check of graceful shutdown
+//	determinism.go                  the comparison of two runs
 package check

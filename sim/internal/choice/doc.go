@@ -11,8 +11,8 @@
 //
 // # Reading order
 //
-//	stream.go         pseudo-random number generator
-//	decision.go       kinds and identities of decisions
-//	decider.go        sources of choices: seeds, schedules and overrides
-//	distribution.go   distributions of delays and durations
+//	stream.go        pseudo-random number generator
+//	decision.go      kinds and identities of decisions
+//	decider.go       sources of choices: seeds, schedules and overrides
+//	distribution.go  distributions of delays and durations
 package choice

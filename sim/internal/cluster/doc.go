@@ -16,16 +16,46 @@
 //
 // # Reading order
 //
-//	world.go, queue.go         the main loop and its events
-//	node.go, job.go            a process: its inputs, event loop and background jobs
-//	observer.go, verdict.go    the events that the checks receive, failures, and the ground truth
-//	client.go, pipeline.go     clients (session.go is the server side of a connection)
-//	overload.go                greedy clients, and updates that take long to apply
-//	nemesis.go, effect.go      fault scheduling, and the faults that were drawn but not applied
-//	budget.go, impact.go       limits on data loss, so that a correct cluster always survives
-//	diskchange.go, members.go  disk replacement and membership changes
-//	disaster.go, branches.go   a rolled-back or lost majority, and the branches that result
-//	recover.go                 recovery from a lost majority
-//	destination.go             the backup destination
-//	healing.go                 the final phase, in which faults stop and the cluster must recover
+// The world and its nodes:
+//
+//	world.go, queue.go             the main loop and its events
+//	new.go                         creating a World, and scheduling a standard run
+//	node.go, nodestate.go, job.go  a process: its inputs, event loop, state and background jobs
+//	machine.go, reopen.go          the state machine of a node, and reopening its replica
+//	clock.go, wallclock.go         monotonic clocks and wall clocks
+//	net.go                         the connection to package simnet
+//	files.go, tap.go               the paths of a node's files, and recording which log writes are durable
+//	observer.go, verdict.go        the events that the checks receive, failures, and the ground truth
+//	action.go, trace.go            the actions of the specification, and the trace with its hash
+//	marks.go, coverage.go          rare situations, and counting how often a run reaches them
+//
+// Clients and operators:
+//
+//	client.go, pipeline.go         clients
+//	session.go                     the server side of a connection
+//	reads.go, forward.go           weak reads, and the other requests that any node serves
+//	history.go                     the recorded operations, for the linearizability check
+//	bulk.go                        a background workload that makes the stores large
+//	overload.go                    greedy clients, and updates that take long to apply
+//	operator.go                    admin requests
+//	backup.go, destination.go      backups that an operator takes, and the backup destination
+//	periods.go, versions.go        changes of the lease period, and rolling upgrades and downgrades
+//	director.go                    executing handwritten steps during a standard run
+//
+// Faults:
+//
+//	nemesis.go, effect.go          fault scheduling, and the faults that were drawn but not applied
+//	budget.go, impact.go           limits on data loss, so that a correct cluster always survives
+//	partition.go                   cutting and restoring links
+//	powerloss.go, diskfault.go     power losses, and disk faults such as failed syncs
+//	misread.go                     reads that return wrong data once, and writes that are cut short
+//	corruption.go, repair.go       corruption of stored data, also in the logs of several nodes at once
+//	divergence.go                  a node that applies an update differently from the others
+//	hostile.go                     forged messages from a former member
+//	diskchange.go, members.go      disk replacement and membership changes
+//	disaster.go, branches.go       a rolled-back or lost majority, and the branches that result
+//	recover.go                     recovery from a lost majority
+//	quietperiod.go                 temporary stops of all faults
+//	healing.go                     the final phase, in which faults stop and the cluster must recover
+//	exclusion.go, lostsite.go      network faults and lost datacentres that persist in that phase
 package cluster

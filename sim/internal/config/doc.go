@@ -8,12 +8,21 @@
 //
 // # Reading order
 //
-//	options.go        all options and their text form
-//	fault.go          classes of faults
-//	roles.go          roles and locations of the nodes
-//	swarm.go          random options for a seed
-//	presets.go        presets that target one subsystem
-//	focused.go        short runs with a single kind of fault
-//	mvcc.go           the MVCC store and the leases of its clients
-//	spec_options.go   runs that are validated against the TLA+ specification
+//	options.go       all options and their text form
+//	derived.go       values that follow from the options
+//	fault.go         classes of faults
+//	kinds.go         groups of message kinds that the network can drop selectively
+//	roles.go         roles and locations of the nodes
+//	routing.go       the requests that clients send to any node
+//	functions.go     the user functions of the simulated nodes
+//	swarm.go         random options for a seed
+//	presets.go       presets that target one subsystem
+//	focused.go       short runs with a single kind of fault
+//	shares.go        the focused runs that accompany each seed of a sweep
+//	members.go       membership changes
+//	disasters.go     runs in which a majority is rolled back or lost
+//	overload.go      runs with greedy users
+//	archive.go       continuous backup
+//	mvcc.go          the MVCC store and the leases of its clients
+//	spec_options.go  runs that are validated against the TLA+ specification
 package config

@@ -17,13 +17,15 @@
 // Package oracle checks their results (see check_mvcc.go, check_client_lease.go and
 // check_lock.go). Each client has its own random stream.
 //
-//	group.go     the set of clients and their common code
-//	writer.go    updates and queries
-//	reader.go    linearizable reads and polls
-//	holder.go    leases and keep-alives
-//	tenant.go    the owners of leases
-//	locker.go    the distributed lock
-//	contender.go the Lock service
-//	observer.go  the Election service
-//	watcher.go   watches
+// # Reading order
+//
+//	group.go      the set of clients and their common code
+//	writer.go     updates and queries
+//	reader.go     linearizable reads and polls
+//	holder.go     leases and keep-alives
+//	tenant.go     the owners of leases
+//	locker.go     the distributed lock
+//	contender.go  the Lock service
+//	observer.go   the Election service
+//	watcher.go    watches
 package mvccclients

@@ -5,8 +5,29 @@
 // form for a new scenario, and list it in files.go.
 //
 // Any other [Scenario] injects its own faults into a [stage.Stage], which has no random faults, and
-// reports metrics about the outcome. scenario.go lists the protocol scenarios, some of which are
-// implemented in boot.go, lock.go and latency.go. The others are in store.go, frames.go, roles.go,
-// sites.go, disks.go, members.go, functions.go, watch.go and forgery.go. power.go tests a power
-// loss at every disk operation of one fixed run and of the subsequent recovery.
+// reports metrics about the outcome.
+//
+// # Reading order
+//
+//	scenario.go   Scenario, the list of all scenarios, and those of the protocol
+//	files.go      the scenarios in the directory files
+//	boot.go       bootstrap, and changing the lease period
+//	lock.go       identical updates from two clients
+//	latency.go    the latency and message count of sequential updates
+//	frames.go     a master whose large messages are lost
+//	roles.go      learners and leadership transfer
+//	forward.go    clients that use any node
+//	store.go      checkpoints, log removal, snapshots, full disks, divergence and read-only nodes
+//	transfer.go   a slow snapshot transfer
+//	space.go      a full disk that clears itself
+//	disks.go      a voter that loses its disk
+//	repair.go     a majority whose logs lose entries
+//	disasters.go  a majority that is rolled back or lost
+//	members.go    membership changes
+//	sites.go      quorums that must include every datacentre
+//	clocks.go     the time in the log
+//	functions.go  binaries with different user functions
+//	watch.go      clients that watch a key prefix
+//	forgery.go    forged messages
+//	power.go      a power loss at every disk operation of one fixed run and of the subsequent recovery
 package scenario

@@ -8,12 +8,13 @@
 //
 // # Reading order
 //
-//	network.go      sending and delivery of messages, partitions
-//	link.go         loss, delay and duplication
-//	lanes.go        bandwidth limits, send queues and priorities
-//	connection.go   connection resets
-//	damage.go       frame corruption
-//	coalesce.go     simultaneous delivery of two frames
-//	replay.go       replay of old messages
-//	version.go      protocol version negotiation
+//	run.go         the interface to the rest of the simulator
+//	network.go     sending and delivery of messages, partitions
+//	link.go        loss, delay and duplication
+//	lanes.go       bandwidth limits, send queues and priorities
+//	connection.go  connection resets
+//	damage.go      frame corruption
+//	coalesce.go    simultaneous delivery of two frames
+//	replay.go      replay of old messages
+//	version.go     protocol version negotiation
 package simnet

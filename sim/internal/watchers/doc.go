@@ -6,6 +6,8 @@
 // Watchers do not affect the nodes, so a run is identical with and without them. They run between
 // simulator events and use their own random streams.
 //
-//	group.go     the set of watchers and their scheduling
-//	watcher.go   a single watcher and its connection
+// # Reading order
+//
+//	group.go    the set of watchers and their scheduling
+//	watcher.go  a single watcher and its connection
 package watchers

@@ -11,6 +11,15 @@
 //
 // [Writes] is for tests that must know the fate of each single update, or that compare the updates
 // with a dump. Both record their acknowledgements in [Acks], which measures availability.
+//
+// # Reading order
+//
+//	consistency.go  the clients of both key spaces, and the violations that the checks report
+//	workload.go     random reads and updates on one key space
+//	history.go      the recorded operations on the keys below one prefix
+//	counters.go     keys that a single client increments
+//	writes.go       updates that the test chooses, and their comparison with the final content
+//	acks.go         acknowledgements, and the gaps between them
 package consistency
 
 import (

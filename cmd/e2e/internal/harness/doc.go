@@ -33,4 +33,31 @@
 //
 // Package cmd/internal/load generates load, and cmd/internal/localcluster manages
 // the processes. Package kubeload, beside this one, generates a load like that of Kubernetes.
+//
+// # Reading order
+//
+// Suites and clusters:
+//
+//	harness.go                  running a suite, and skipping tests
+//	build.go                    building the server, also at earlier commits
+//	cluster.go, etcdcluster.go  creating and starting clusters, also with the etcd API
+//	operator.go                 controlling a cluster on behalf of one test
+//	data.go                     requests to both client ports that are retried until they succeed
+//	wait.go                     polling and sleeping
+//
+// Faults:
+//
+//	machine.go                  nodes whose clocks and connections the test controls
+//	damage.go                   locating and corrupting the files of a node
+//	disk.go, nodedisk.go        the disk space of the machine, and separate file systems for nodes
+//	memory.go                   memory limits
+//	relay.go, throttle.go       slow links
+//	isolate_linux.go            running a test in its own network namespace
+//
+// Third-party programs and measurements:
+//
+//	install.go, installers.go   installing programs on first use
+//	process.go, s3.go           running a third-party server, such as SeaweedFS for S3
+//	measure.go, profile.go      CPU time, medians and profiles
+//	results.go                  logging results and writing them to files
 package harness

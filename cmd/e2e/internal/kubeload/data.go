@@ -12,12 +12,13 @@
 //	...
 //	err = errors.Join(updates.Stop(), pages.Stop()) // wraps load.ErrWrong after a wrong response
 //
-// The files, in reading order:
+// # Reading order
 //
 //	data.go      keys, values and their expected state
 //	requests.go  conditional updates, gets and compactions
 //	bulk.go      creating and deleting many keys
 //	list.go      paged lists
+//	refusals.go  repeating requests that a node has refused as not executed
 package kubeload
 
 import (

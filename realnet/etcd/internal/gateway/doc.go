@@ -6,10 +6,10 @@
 //
 // # Reading order
 //
-//	server      the HTTP server, its connections, and the checks for all requests
-//	gateway     the use of etcd's generated code, which maps paths to methods
-//	call        one call, from its admission to its last response
-//	jsonreader  requests in bounded memory
-//	jsonwriter  responses in bounded memory
-//	websocket   the same calls over a WebSocket
+//	server.go      the HTTP server, its connections, and the checks for all requests
+//	gateway.go     the use of etcd's generated code, which maps paths to methods
+//	call.go        one call, from its admission to its last response
+//	jsonreader.go  requests in bounded memory
+//	jsonwriter.go  responses in bounded memory
+//	websocket.go   the same calls over a WebSocket
 package gateway

@@ -21,14 +21,14 @@
 //
 // # Reading order
 //
-//	server  the settings, and the pool of goroutines
-//	reader  incoming frames
-//	conn    the life of a connection, and routing and admitting a request
-//	writer  outgoing frames, and the client's windows
-//	stream  the state of a stream
-//	window  the server's windows, and the memory for input that has not been admitted
-//	goaway  the end of a connection
-//	grpc    the headers, messages and status of a gRPC call
-//	http    any other request
-//	codec   protobuf and gzip in bounded memory
+//	server.go  the settings, and the pool of goroutines
+//	reader.go  incoming frames
+//	conn.go    the life of a connection, and routing and admitting a request
+//	writer.go  outgoing frames, and the client's windows
+//	stream.go  the state of a stream
+//	window.go  the server's windows, and the memory for input that has not been admitted
+//	goaway.go  the end of a connection
+//	grpc.go    the headers, messages and status of a gRPC call
+//	http.go    any other request
+//	codec.go   protobuf and gzip in bounded memory
 package h2

@@ -5,14 +5,14 @@
 //
 // # Reading order
 //
-//	cluster      the reports, and facts derived from them
-//	verdict      the overall result
-//	findings     the Finding type, and the list of checks in priority order
-//	master       cluster-wide checks: master, datacentres, membership and versions
-//	nodes        per-node checks
-//	backup       checks and description of continuous backup
-//	impact       the impact of one more failure
-//	format       formatting of lists, durations and sizes
+//	cluster.go   the reports, and facts derived from them
+//	verdict.go   the overall result
+//	findings.go  the Finding type, and the list of checks in priority order
+//	master.go    cluster-wide checks: master, datacentres, membership and versions
+//	nodes.go     per-node checks
+//	backup.go    checks and description of continuous backup
+//	impact.go    the impact of one more failure
+//	format.go    formatting of lists, durations and sizes
 package diagnosis
 
 import (

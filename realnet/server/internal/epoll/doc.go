@@ -14,4 +14,5 @@
 //	socket.go       non-blocking reads and writes
 //	poller.go       readiness notification
 //	epoll_linux.go  system calls
+//	epoll_other.go  stubs for other systems
 package epoll

@@ -6,8 +6,19 @@
 // that store against an independent model. This package verifies everything between the store and a
 // client.
 //
-// Reading order: log.go, call.go, analysis.go, marks.go, format.go. Watches and leases follow in
-// watch.go, changes.go, missed.go and lease.go. Nothing in this package is safe for concurrent use.
+// Nothing in this package is safe for concurrent use.
+//
+// # Reading order
+//
+//	log.go       the values that the cluster has executed
+//	call.go      one read, update or watch of a client
+//	analysis.go  relating the calls to the log, and finding violations
+//	marks.go     properties of a call that programs often fail to expect
+//	format.go    calls as text
+//	watch.go     the request and the progress of a watch
+//	changes.go   the writes to each key, according to the reference store
+//	missed.go    the changes that a watch has missed
+//	lease.go     the life of a lease
 package history
 
 import (

@@ -13,10 +13,10 @@
 //	functions.go            detecting nondeterministic user functions
 //	clients.go, watches.go  the machines of clients, and recording their calls
 //	faults.go, members.go   the faults
+//	damage.go               making the files of a node unreadable
 //	injector.go             choosing random faults
 //	invariant.go            the program's invariants
 //	goroutines.go           diagnosing leaks and a bubble that is stuck
-//	message.go              capturing the test's own failure message
 //	timeline.go             recording the run for the HTML page
 //
 // The unexported methods require the mutex of the sched.Loop unless their comments state otherwise.

@@ -2,7 +2,13 @@
 // code relies on the hand-written files of that package, whose comment describes how quantifiers over
 // infinite sorts are evaluated.
 //
-// Reading order: gogen.go (declarations), action.go, expr.go, lambda.go and explain.go.
+// # Reading order
+//
+//	gogen.go    declarations
+//	action.go   actions
+//	expr.go     expressions
+//	lambda.go   expressions that build a Map
+//	explain.go  the code that explains why a formula is false
 package gogen
 
 import (

@@ -4,7 +4,14 @@
 // This package and package smt are the trusted part of the proof. A mistake in either could make a
 // false theorem pass, so both are small, and their results are compared with those of TLC.
 //
-// Reading order: module.go (the result), lex.go, parse.go, types.go, expr.go and read.go.
+// # Reading order
+//
+//	module.go  the result, which is a type-checked module
+//	lex.go     tokens
+//	parse.go   the syntax tree
+//	types.go   types
+//	expr.go    checking the types of expressions
+//	read.go    reading declarations and definitions
 package subset
 
 import "slices"
