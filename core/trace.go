@@ -3,7 +3,7 @@ package core
 import "time"
 
 // Event records one action of the TLA+ specification that a node has performed, and the node's
-// abstract state afterwards. It contains no value contents. tla/README.md lists the actions.
+// abstract state afterwards. It contains no value contents. tla/DESIGN.md lists the actions.
 type Event struct {
 	Action    Action
 	Ballot    Ballot
@@ -80,7 +80,7 @@ var actionNames = [...]string{"", "Start", "Promise", "Master", "Propose", "Acce
 	"Install", "Release", "HandOver", "Setting", "Follow", "Take", "Held", "Drop", "Switch",
 	"AwaitIndex", "AskIndex", "AnswerIndex", "UseIndex", "AwaitVoters", "Confirm", "AnswerConfirmed"}
 
-// String returns the name of the action as it appears in traces. tla/README.md maps these names to
+// String returns the name of the action as it appears in traces. tla/DESIGN.md maps these names to
 // the actions of the specification.
 func (a Action) String() string { return actionNames[a] }
 

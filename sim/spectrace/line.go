@@ -8,7 +8,7 @@ import (
 )
 
 // Line is one step of a trace. It contains the action, the node that performed it (numbered from
-// 1), and the action's parameters. The fields are documented in tla/README.md.
+// 1), and the action's parameters. The fields are documented in tla/DESIGN.md.
 type Line struct {
 	Action string
 	Node   int

@@ -85,13 +85,13 @@ func tableOf(t *testing.T, text, header string) [][][]string {
 	return rows[1:] // the first row only separates the header from the body
 }
 
-// Every name in the tables of tla/README.md exists: the action in a spec, the function
+// Every name in the tables of tla/DESIGN.md exists: the action in a spec, the function
 // in the core, and each event is emitted by one of the functions of its row.
 func TestTheMappingFromSpecToCodeIsCurrent(t *testing.T) {
-	readme, err := os.ReadFile("../../../tla/README.md")
+	design, err := os.ReadFile("../../../tla/DESIGN.md")
 	require.NoError(t, err)
 	functions, actions := coreFunctions(t), specDefinitions(t)
-	rows := tableOf(t, string(readme), "| Action | Functions in core | Trace events |")
+	rows := tableOf(t, string(design), "| Action | Functions in core | Trace events |")
 	require.Greater(t, len(rows), 15)
 	for _, row := range rows {
 		require.NotEmpty(t, row[0])
@@ -110,7 +110,7 @@ func TestTheMappingFromSpecToCodeIsCurrent(t *testing.T) {
 			require.True(t, counts[event], "none of %v emits %s", row[1], event)
 		}
 	}
-	lines := tableOf(t, string(readme), "| Trace line | TLogCore action | Functions in core |")
+	lines := tableOf(t, string(design), "| Trace line | TLogCore action | Functions in core |")
 	require.Greater(t, len(lines), 8)
 	for _, row := range lines {
 		for _, a := range row[1] {
