@@ -155,6 +155,10 @@ func checkTree(root string) ([]finding, error) {
 		all = append(all, checkSource(s)...)
 	}
 	all = append(all, checkPackageComments(tree)...)
+	all = append(all, checkReadingOrders(tree)...)
+	for _, dir := range codeDirs {
+		all = append(all, checkReadme(dir, tree)...)
+	}
 	all = append(all, checkLimitRows(tree)...)
 	c, err := newRepoIndex(root, tree)
 	if err != nil {

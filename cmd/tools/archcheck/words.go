@@ -44,7 +44,7 @@ var reservedWords = []struct {
 		"the fence belongs to forwarding: a node of a replaced cluster is obsolete"},
 	{regexp.MustCompile(`^lane|Lane`), regexp.MustCompile(`^(core/(admission|replica)|kvstore|realnet/etcd)`),
 		"a lane is a priority of peer messages: use worker or queue"},
-	{regexp.MustCompile(`^stamp|Stamp`), regexp.MustCompile(`^realnet/(client|native|wire)$`),
+	{regexp.MustCompile(`^stamp|Stamp`), regexp.MustCompile(`^realnet/(client|server/native|wire)$`),
 		"a stamp is a timestamp: use log index"},
 }
 

@@ -1,0 +1,22 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestReadmeMustBeShortAndLinkToEverySubdirectory(t *testing.T) {
+	code := append(packageWith(t, "", "tlog/a.go", "internal/le/a.go"), snippet(t, "core/notes/a.md", ""))
+	check := func(text string) []finding {
+		return checkReadme("core", append(code, snippet(t, "core/README.md", text)))
+	}
+	const links = "[tlog](tlog) and [le](internal/le)\n"
+
+	require.Empty(t, check(links+strings.Repeat("\n", maxReadmeLines-1)))
+	requireOneFinding(t, check(links+strings.Repeat("\n", maxReadmeLines)), "has 41 lines")
+	requireOneFinding(t, check("[tlog](tlog) and internal"), "core/internal is missing")
+	requireOneFinding(t, check("[tlog](tlog.go) and [le](internal/le)"), "core/tlog is missing")
+	requireOneFinding(t, checkReadme("core", code), "core/README.md:1: readme: the file is missing")
+}
