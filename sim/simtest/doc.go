@@ -64,12 +64,12 @@
 //
 // This package selects seeds and writes reports. The packages below it do the rest:
 //
-//	internal/sched    the loop that runs one event at a time
-//	internal/vnet     the network
-//	internal/host     nodes, disks, faults, and the supervision of a run
-//	internal/history  calls, the log, and the linearizability check
-//	etcdsim           etcd's client
-//	server            the tests that use all of this to check Arakoon itself
+//	internal/sched        the loop that runs one event at a time
+//	internal/vnet         the network
+//	internal/host         nodes, disks, faults, and the supervision of a run
+//	internal/history      calls, the log, and the linearizability check
+//	etcdsim               etcd's client
+//	internal/wholeserver  the tests that use all of this to check Arakoon itself
 //
 // # Reading order
 //

@@ -1,8 +1,8 @@
 // Package harness is the framework of the end-to-end tests. It builds the server, runs clusters
 // of real processes, and skips tests whose requirements the machine does not meet.
 //
-// Each suite is a directory below cmd/e2e that contains only test files with the build tag
-// e2e. A minimal suite looks like this:
+// Each suite is a directory below cmd/e2e that contains only test files with the build tag e2e.
+// A minimal suite looks like this:
 //
 //	func TestMain(m *testing.M) { harness.Main(m) }
 //
@@ -31,8 +31,8 @@
 // A test asserts correctness, but only logs whether it meets a performance target (see [LogAtMost]),
 // because speed depends on the machine.
 //
-// Package cmd/internal/load generates load, and cmd/internal/localcluster manages
-// the processes. Package kubeload, beside this one, generates a load like that of Kubernetes.
+// Package cmd/internal/load generates load, and cmd/internal/localcluster manages the processes. Package
+// kubeload, beside this one, generates a load like that of Kubernetes.
 //
 // # Reading order
 //
