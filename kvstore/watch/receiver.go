@@ -3,9 +3,8 @@ package watch
 // Batch is the unit of delivery of a watch. It contains the changes of one log instance, a page of
 // the prefix's contents, or only a new resume token.
 //
-// Applying all batches in order yields the exact contents of the prefix as of the resume token
-// ResumeToken. While ResumeToken.Partial is set, this holds only up to the last key of the contents received so
-// far.
+// Applying all batches in order yields the exact contents of the prefix as of ResumeToken. While
+// ResumeToken.Partial is set, this holds only up to the last key of the contents received so far.
 type Batch struct {
 	// ResumeToken is the position from which a new watch continues after this batch.
 	ResumeToken ResumeToken
