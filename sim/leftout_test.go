@@ -58,7 +58,7 @@ func TestPermanentFaults(t *testing.T) {
 		require.EqualValues(t, min(way, 1), w.Counts[config.FaultLeftOutPartly])
 		for from := range w.Nodes {
 			for to := range w.Nodes {
-				lossy := cluster.PermanentFaults[way].Name == "lossy" && (from == 4 || to == 4)
+				lossy := cluster.PermanentFaults[way].Name == "has links that lose many messages" && (from == 4 || to == 4)
 				require.Equal(t, lossy, w.Net.Links[from][to].Broken)
 			}
 		}
@@ -67,7 +67,7 @@ func TestPermanentFaults(t *testing.T) {
 
 func TestAPermanentlyFlappingNodeKeepsReconnecting(t *testing.T) {
 	w := newWires(leaving(2, 8, 0), func(o *config.Options) { o.LeaveOut = true })
-	require.Equal(t, "flapping", cluster.PermanentFaults[8].Name)
+	require.Equal(t, "is repeatedly disconnected and reconnected", cluster.PermanentFaults[8].Name)
 	w.Truth.Log.Prefix = 1
 	w.Healed = true
 	w.ExcludeNodes()

@@ -84,7 +84,7 @@ func TestInjectedBugsOfTheUserAreInAFilesReplayLine(t *testing.T) {
 	text, err := os.ReadFile(own)
 	require.NoError(t, err)
 	bare := filepath.Join(t.TempDir(), "bare.schedule")
-	require.NoError(t, os.WriteFile(bare, regexp.MustCompile(`(?m)^plant .*\n`).ReplaceAll(text, nil), 0o600))
+	require.NoError(t, os.WriteFile(bare, regexp.MustCompile(`(?m)^inject .*\n`).ReplaceAll(text, nil), 0o600))
 	code, out, _ = call(t, "replay", "--quiet", bare)
 	require.Zero(t, code, out)
 	code, out, _ = call(t, "replay", "--quiet", bare, "--inject", "key-by-beginning")

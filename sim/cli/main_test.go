@@ -82,12 +82,12 @@ func TestScheduleFailsIfAFaultHasNoEffect(t *testing.T) {
 	write := func(line string) {
 		require.NoError(t, os.WriteFile(file, []byte("seed 1\noptions leases=3,clients=0\n"+line), 0o600))
 	}
-	write("lose the 1st Accept from n6 to n1")
+	write("drop the 1st Accept message from node n6 to node n1")
 	for _, command := range []string{"run", "replay", "show"} {
 		code, out, errs := call(t, command, file)
 		require.Equal(t, exitCoverage, code)
 		require.Contains(t, lastLine(out), " verdict=fault-not-injected ")
-		require.Contains(t, errs, file+`:3: "lose the 1st Accept from n6 to n1" has no effect: there is no node n6`)
+		require.Contains(t, errs, file+`:3: "drop the 1st Accept message from node n6 to node n1" has no effect: there is no node n6`)
 	}
 	code, out, _ := call(t, "run", file, "--output", "json")
 	require.Equal(t, exitCoverage, code)
@@ -95,7 +95,7 @@ func TestScheduleFailsIfAFaultHasNoEffect(t *testing.T) {
 	code, _, _ = call(t, "run", file, "--options", "leases=3")
 	require.Equal(t, exitCoverage, code, "an option that changes nothing is not an edit")
 
-	write("slot 4 brings kill-master")
+	write(`in time slot 4, inject the fault "kill-master"`)
 	code, out, _ = call(t, "run", file, "-v")
 	require.Zero(t, code)
 	require.Contains(t, out, " crash=1 ")
@@ -106,7 +106,7 @@ func TestScheduleFailsIfAFaultHasNoEffect(t *testing.T) {
 
 func TestPhrasesListsTheSentencesOfASchedule(t *testing.T) {
 	_, out, _ := call(t, "phrases")
-	require.Contains(t, out, "\nslot {n} brings {fault}\n")
+	require.Contains(t, out, "\nin time slot {n}, inject the fault \"{fault}\"\n")
 }
 
 func TestJSONOutputIsOneObject(t *testing.T) {

@@ -74,7 +74,7 @@ const needsRot = "the option rot is 0"
 func (w *World) drawCorruption(n *Node) (id choice.Identity, corrupts bool) {
 	id = choice.Identity{A: n.Id(), N: n.corruptionDraws}
 	if w.Choose(id, choice.DecideCorrupt, choice.Odds{PPM: w.Opts.DiskCorruption, Outcomes: 1}) == 0 {
-		w.Unapplied(`it also needs a line such as "make the 1st wound of the disk of n0"`)
+		w.Unapplied(`it also needs a line such as "carry out the 1st attempt to corrupt the disk of node n0"`)
 		return id, false
 	}
 	return w.noEffect(id, choice.DecideCorrupt, "the file or the fault budget does not allow it"), true

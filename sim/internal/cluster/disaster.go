@@ -2,8 +2,6 @@ package cluster
 
 import (
 	"slices"
-	"strconv"
-	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
@@ -50,22 +48,23 @@ const (
 // Active reports whether the cluster has yet to recover from a disaster.
 func (d *Disaster) Active() bool { return d.phase >= disasterStrikes }
 
-// A disasterPart is one random detail of a disaster.
-type disasterPart uint8
+// A DisasterPart is one random detail of a disaster.
+type DisasterPart uint8
 
+// The details of a disaster. Their sentences in package replay explain them.
 const (
-	partFirst disasterPart = iota
-	partExtra
-	partLag
-	partSkew
-	partDelay
-	partOthers
-	partAway
-	partCopies
-	partSkip
-	partCrash
-	partReplaced
-	partReturn
+	PartFirst DisasterPart = iota
+	PartExtra
+	PartLag
+	PartSkew
+	PartDelay
+	PartOthers
+	PartAway
+	PartCopies
+	PartSkip
+	PartCrash
+	PartReplaced
+	PartReturn
 )
 
 // The ways in which the nodes that a rollback has not touched can be absent afterwards.
@@ -75,76 +74,58 @@ const (
 	othersDown
 )
 
-// disasterParts describes the choices for each disasterPart. A part without words is a node or, if
-// timed is set, a duration. The names and words appear in saved schedules and must not change.
+// disasterParts describes the choices for each DisasterPart. A part without words is a node, a position of
+// a disk operation or, if timed is set, a duration. The words appear in saved schedules and must not change.
 var disasterParts = [...]struct {
-	name  string
 	ppm   int
 	words []string
 	timed bool
 }{
-	partFirst:    {name: "first-node", ppm: 800_000},
-	partExtra:    {name: "size", ppm: 150_000, words: []string{"majority", "majority-and-one"}},
-	partLag:      {name: "lag", ppm: 300_000, timed: true},
-	partSkew:     {name: "skew", ppm: 400_000, timed: true},
-	partDelay:    {name: "delay", ppm: choice.Million, timed: true},
-	partOthers:   {name: "others", ppm: 750_000, words: []string{"reachable", "cut-off", "down"}},
-	partAway:     {name: "absence", ppm: choice.Million, timed: true},
-	partCopies:   {name: "copies", ppm: 400_000, words: []string{"none", "of-one-node", "of-all-nodes"}},
-	partSkip:     {name: "skip", ppm: 250_000, words: []string{"nothing", "last", "last-but-one", "last-but-two"}},
-	partCrash:    {name: "interruption", ppm: 400_000, words: numbers(maxRecoveryOps)},
-	partReplaced: {name: "replacements", ppm: 500_000, words: []string{"start-later", "running"}},
-	partReturn:   {name: "old-disks", ppm: 600_000, words: []string{"lost", "return", "keep-running"}},
+	PartFirst:  {ppm: 800_000},
+	PartExtra:  {ppm: 150_000, words: []string{"the smallest majority", "one node more than a majority"}},
+	PartLag:    {ppm: 300_000, timed: true},
+	PartSkew:   {ppm: 400_000, timed: true},
+	PartDelay:  {ppm: choice.Million, timed: true},
+	PartOthers: {ppm: 750_000, words: []string{"reachable", "partitioned from the majority", "down"}},
+	PartAway:   {ppm: choice.Million, timed: true},
+	PartCopies: {ppm: 400_000, words: []string{"no other disk", "a copy of one other disk", "copies of all other disks"}},
+	PartSkip: {ppm: 250_000, words: []string{
+		"no log entry", "the last log entry", "the second to last log entry", "the third to last log entry"}},
+	PartCrash:    {ppm: 400_000},
+	PartReplaced: {ppm: 500_000, words: []string{"later", "immediately"}},
+	PartReturn: {ppm: 600_000, words: []string{
+		"never gets its old disks back", "returns with its old disks", "keeps running behind a network partition"}},
 }
 
 // maxRecoveryOps is about the number of disk operations of a recovery.
 const maxRecoveryOps = 80
 
-func numbers(last int) (words []string) {
-	for k := range last + 1 {
-		words = append(words, strconv.Itoa(k))
-	}
-	return words
-}
-
-// DisasterParts returns the names under which schedules record the details of a disaster.
-func DisasterParts() (names []string) {
-	for _, p := range disasterParts {
-		names = append(names, p.name)
-	}
-	return names
-}
-
 // DisasterWords returns the names of the choices for the detail of a disaster that id identifies.
-func DisasterWords(o *config.Options, id choice.Identity) (words []string) {
-	if int(id.A) >= len(disasterParts) {
-		return nil
-	}
-	switch p := disasterParts[id.A]; {
-	case p.timed:
-		words = []string{"0s"}
-		for _, span := range choice.FaultDurations(o.Lease)[1:] {
-			words = append(words, time.Duration(span).Round(time.Millisecond).String())
-		}
-	case p.words == nil:
-		for seat := range core.Seat(o.Nodes) {
-			words = append(words, config.NodeName(seat))
-		}
+func DisasterWords(_ *config.Options, id choice.Identity) []string { return disasterParts[id.A].words }
+
+// outcomes returns the number of choices for a detail, apart from the default.
+func (d *Disaster) outcomes(part DisasterPart) int {
+	switch {
+	case part == PartFirst:
+		return d.w.Opts.Nodes - 1
+	case part == PartCrash:
+		return maxRecoveryOps
+	case disasterParts[part].timed:
+		return len(d.w.Durations.Fault) - 1
 	default:
-		words = p.words
+		return len(disasterParts[part].words) - 1
 	}
-	return words
 }
 
 // choose draws one detail of the current disaster.
-func (d *Disaster) choose(part disasterPart) int {
+func (d *Disaster) choose(part DisasterPart) int {
 	id := choice.Identity{A: uint8(part), N: d.slot}
-	odds := choice.Odds{PPM: disasterParts[part].ppm, Outcomes: len(DisasterWords(&d.w.Opts, id)) - 1}
+	odds := choice.Odds{PPM: disasterParts[part].ppm, Outcomes: d.outcomes(part)}
 	return d.w.Choose(id, choice.DecideDisasterPart, odds)
 }
 
 // span draws a detail that is a duration, in nanoseconds.
-func (d *Disaster) span(part disasterPart) int64 {
+func (d *Disaster) span(part DisasterPart) int64 {
 	if c := d.choose(part); c > 0 {
 		return d.w.Durations.Fault[c]
 	}
@@ -198,8 +179,8 @@ func (d *Disaster) intact() bool {
 func (d *Disaster) majority() (set core.SeatSet) {
 	w := d.w
 	voters := w.Voters()
-	size := voters.Len()/2 + 1 + d.choose(partExtra)
-	first := w.Nodes[d.choose(partFirst)]
+	size := voters.Len()/2 + 1 + d.choose(PartExtra)
+	first := w.Nodes[d.choose(PartFirst)]
 	for k := range w.Nodes {
 		if n := w.NodeAfter(first, k); voters.Has(n.Seat) && set.Len() < size {
 			set = set.With(n.Seat)
@@ -244,14 +225,14 @@ func (d *Disaster) beginRollback() {
 	}
 	d.phase = disasterLooms
 	most := d.majority()
-	at := d.span(partLag)
+	at := d.span(PartLag)
 	var cut *simnet.Cut
 	if at > 0 {
 		cut = simnet.Around("behind", most, w.Seats())
 		w.StartCut(cut)
 	}
 	var images []Image
-	skew := d.span(partSkew) / 4
+	skew := d.span(PartSkew) / 4
 	for _, n := range w.NodesIn(most) {
 		d.after(at, func() {
 			if n.DiskHealthy() {
@@ -260,7 +241,7 @@ func (d *Disaster) beginRollback() {
 		})
 		at += skew
 	}
-	d.after(at+d.span(partDelay), func() {
+	d.after(at+d.span(PartDelay), func() {
 		if cut != nil {
 			w.EndCut(cut)
 		}
@@ -323,8 +304,8 @@ func (d *Disaster) restoreWhenIdle(most core.SeatSet, images []Image) {
 	w.TookEffect(d.cause)
 	w.RollBack(images...)
 	w.release(most)
-	away := int64(w.Opts.Lease) + d.span(partAway)
-	switch d.choose(partOthers) {
+	away := int64(w.Opts.Lease) + d.span(PartAway)
+	switch d.choose(PartOthers) {
 	case othersReachable:
 	case othersCut:
 		w.CutFor(simnet.Around("untouched", most, w.Seats()), away)

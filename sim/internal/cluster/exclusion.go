@@ -24,31 +24,55 @@ type permanentFault struct {
 // PermanentFaults lists the network faults that a node can keep while the rest of the cluster must
 // recover. The first is the default. The names appear in saved schedules and must not change.
 var PermanentFaults = []permanentFault{
-	{"cut off", func(w *World, n, _ *Node, _ int64) { w.cutPermanently(simnet.Around("left out", n.Self(), w.Seats())) }},
-	{"deaf", func(w *World, n, _ *Node, _ int64) { w.cutPermanently(simnet.Between("left out", w.Seats(), n.Self())) }},
-	{"mute", func(w *World, n, _ *Node, _ int64) { w.cutPermanently(simnet.Between("left out", n.Self(), w.Seats())) }},
-	{"at the end of a bridge", func(w *World, n, m *Node, _ int64) {
+	{"is partitioned from all other nodes", func(w *World, n, _ *Node, _ int64) {
+		w.cutPermanently(simnet.Around("left out", n.Self(), w.Seats()))
+	}},
+	{"receives no messages", func(w *World, n, _ *Node, _ int64) {
+		w.cutPermanently(simnet.Between("left out", w.Seats(), n.Self()))
+	}},
+	{"cannot send messages", func(w *World, n, _ *Node, _ int64) {
+		w.cutPermanently(simnet.Between("left out", n.Self(), w.Seats()))
+	}},
+	{"is connected to only one healthy peer", func(w *World, n, m *Node, _ int64) {
 		w.cutPermanently(simnet.Around("left out", n.Self(), w.NotExcluded()&^m.Self()|n.Self()))
 	}},
-	{"hearing one", func(w *World, n, m *Node, _ int64) {
+	{"cannot send to healthy peers and receives from only one of them", func(w *World, n, m *Node, _ int64) {
 		w.cutPermanently(simnet.Between("left out", n.Self(), w.NotExcluded()))
 		w.cutPermanently(simnet.Between("left out", w.NotExcluded()&^m.Self(), n.Self()))
 	}},
-	{"heard by one", func(w *World, n, m *Node, _ int64) {
+	{"cannot receive from healthy peers and can send to only one of them", func(w *World, n, m *Node, _ int64) {
 		w.cutPermanently(simnet.Between("left out", w.NotExcluded(), n.Self()))
 		w.cutPermanently(simnet.Between("left out", n.Self(), w.NotExcluded()&^m.Self()))
 	}},
-	{"deaf for one", func(w *World, n, m *Node, _ int64) { w.cutPermanently(simnet.Between("left out", m.Self(), n.Self())) }},
-	{"mute for one", func(w *World, n, m *Node, _ int64) { w.cutPermanently(simnet.Between("left out", n.Self(), m.Self())) }},
-	{"flapping", func(w *World, n, _ *Node, interval int64) { w.flapForever(n, interval) }},
-	{"lossy", func(w *World, n, _ *Node, _ int64) { w.Net.Break(n.Seat, true) }},
-	{"sending no accepts", func(w *World, n, _ *Node, _ int64) { w.DropOutbound(n, config.GroupAccepts, Never) }},
-	{"sending no votes", func(w *World, n, _ *Node, _ int64) { w.DropOutbound(n, config.GroupVotes, Never) }},
-	{"sending no heartbeats", func(w *World, n, _ *Node, _ int64) { w.DropOutbound(n, config.GroupHeartbeats, Never) }},
-	{"out of elections", func(w *World, n, _ *Node, _ int64) { w.DropOutbound(n, config.GroupElections, Never) }},
-	{"sending no entries", func(w *World, n, _ *Node, _ int64) { w.DropOutbound(n, config.GroupCatchUp, Never) }},
-	{"sending no last words", func(w *World, n, _ *Node, _ int64) { w.DropOutbound(n, config.GroupHandOvers, Never) }},
-	{"sending only short frames", func(w *World, n, _ *Node, _ int64) { w.DropLongFrames(n, Never) }},
+	{"receives no messages from one healthy peer", func(w *World, n, m *Node, _ int64) {
+		w.cutPermanently(simnet.Between("left out", m.Self(), n.Self()))
+	}},
+	{"cannot send messages to one healthy peer", func(w *World, n, m *Node, _ int64) {
+		w.cutPermanently(simnet.Between("left out", n.Self(), m.Self()))
+	}},
+	{"is repeatedly disconnected and reconnected", func(w *World, n, _ *Node, interval int64) {
+		w.flapForever(n, interval)
+	}},
+	{"has links that lose many messages", func(w *World, n, _ *Node, _ int64) { w.Net.Break(n.Seat, true) }},
+	{"cannot send Accept messages", func(w *World, n, _ *Node, _ int64) {
+		w.DropOutbound(n, config.GroupAccepts, Never)
+	}},
+	{"cannot send acknowledgements of log entries", func(w *World, n, _ *Node, _ int64) {
+		w.DropOutbound(n, config.GroupVotes, Never)
+	}},
+	{"cannot send heartbeats or their responses", func(w *World, n, _ *Node, _ int64) {
+		w.DropOutbound(n, config.GroupHeartbeats, Never)
+	}},
+	{"cannot send election messages", func(w *World, n, _ *Node, _ int64) {
+		w.DropOutbound(n, config.GroupElections, Never)
+	}},
+	{"cannot send log catch-up or snapshot messages", func(w *World, n, _ *Node, _ int64) {
+		w.DropOutbound(n, config.GroupCatchUp, Never)
+	}},
+	{"cannot send leadership transfer messages", func(w *World, n, _ *Node, _ int64) {
+		w.DropOutbound(n, config.GroupHandOvers, Never)
+	}},
+	{"cannot send large messages", func(w *World, n, _ *Node, _ int64) { w.DropLongFrames(n, Never) }},
 }
 
 // FlapIntervals lists how long a flapping node stays unreachable at a time, in tenths of a lease
@@ -105,7 +129,7 @@ func (w *World) applyPermanentFault(k uint32, n *Node) {
 	}
 	member := members[w.Choose(choice.Identity{N: k}, choice.DecideLeftOutPeer, choice.Always(len(members)))%len(members)]
 	interval := FlapIntervals[w.Choose(choice.Identity{N: k, M: 1}, choice.DecideLeftOutMode, choice.Always(len(FlapIntervals)-1))]
-	w.TraceCluster(trace.Fault, int(n.Seat), "n%d stays faulty: %s (peer n%d)", n.Seat, mode.Name, member.Seat)
+	w.TraceCluster(trace.Fault, int(n.Seat), "n%d stays faulty: it %s (peer n%d)", n.Seat, mode.Name, member.Seat)
 	if c != 0 {
 		w.Counts[config.FaultLeftOutPartly]++
 	}

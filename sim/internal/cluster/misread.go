@@ -18,12 +18,12 @@ var Misreadings = [...]struct {
 	Shift int64
 }{
 	{},
-	{"what-was-there-before", 0},
-	{"the-sector-behind", disk.SectorSize},
-	{"the-sector-before", -disk.SectorSize},
-	{"the-page-behind", PageSize},
-	{"the-page-before", -PageSize},
-	{"a-page-far-behind", 16 * PageSize},
+	{"stale data", 0},
+	{"the next sector", disk.SectorSize},
+	{"the previous sector", -disk.SectorSize},
+	{"the next page", PageSize},
+	{"the previous page", -PageSize},
+	{"a distant later page", 16 * PageSize},
 }
 
 // MisreadWords returns the names under which schedules record the entries of Misreadings.

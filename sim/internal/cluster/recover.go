@@ -45,7 +45,7 @@ func (d *Disaster) beginLoss() {
 	most &^= survivor.Self()
 	d.phase = disasterLooms
 	cut := simnet.Around("lost", most, w.Seats())
-	lag := d.span(partLag)
+	lag := d.span(PartLag)
 	if lag > 0 {
 		w.StartCut(cut)
 	}
@@ -67,10 +67,10 @@ func (d *Disaster) lose(most core.SeatSet, survivor *Node) {
 	w := d.w
 	w.Counts[config.FaultLoseMost]++
 	w.TookEffect(d.cause)
-	fate := d.choose(partReturn)
-	replaced := d.choose(partReplaced) != 0
-	delay := d.span(partDelay) / 2
-	away := delay + d.span(partAway)
+	fate := d.choose(PartReturn)
+	replaced := d.choose(PartReplaced) != 0
+	delay := d.span(PartDelay) / 2
+	away := delay + d.span(PartAway)
 	var images []Image
 	for _, n := range w.NodesIn(most) {
 		if n.IsRunning() && n.DiskHealthy() {
@@ -133,13 +133,13 @@ func (d *Disaster) recoverWhenRunning(survivor *Node, lost []Image) {
 			copies = append([]Image{n.TakeImage()}, copies...)
 		}
 	}
-	switch d.choose(partCopies) {
+	switch d.choose(PartCopies) {
 	case 0:
 		copies = nil
 	case 1:
 		copies = copies[:min(1, len(copies))]
 	}
-	w.Recover(survivor, Recovery{From: copies, SkipFromEnd: d.choose(partSkip), CrashAt: d.choose(partCrash)})
+	w.Recover(survivor, Recovery{From: copies, SkipFromEnd: d.choose(PartSkip), CrashAt: d.choose(PartCrash)})
 }
 
 // Recovery holds the options of World.Recover.

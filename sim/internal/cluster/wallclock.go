@@ -26,7 +26,8 @@ const year = 365 * 24 * time.Hour
 // clockErrors lists the errors that a clock can have after a jump, and ClockJumpWords names them.
 var (
 	clockErrors    = [...]time.Duration{0, 20 * time.Second, time.Hour, year, -time.Hour, -year}
-	ClockJumpWords = []string{"", "right", "20s-ahead", "hour-ahead", "year-ahead", "hour-behind", "year-behind"}
+	ClockJumpWords = []string{"", "to the correct time", "20 seconds ahead", "one hour ahead", "one year ahead",
+		"one hour behind", "one year behind"}
 )
 
 // WallClocks records the faults of the wall clocks in a run.

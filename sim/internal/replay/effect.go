@@ -73,17 +73,17 @@ func whyUnused(d choice.Decision, replayed *cluster.Result) string {
 	case has("{client}") && int(d.A) >= o.Clients:
 		return fmt.Sprintf("there is no client c%d", d.A)
 	case has("{n}") && (d.N == 0 || int(d.N) > lastSlot):
-		return fmt.Sprintf("with leases=%d, the slots are 1 to %d", o.Leases, lastSlot)
+		return fmt.Sprintf("with leases=%d, the time slots are 1 to %d", o.Leases, lastSlot)
 	case has("{fault}") && config.Fault(d.A) >= config.SlotFaults:
-		return "this class of faults is not injected in slots"
+		return "this class of faults is not injected in time slots"
 	case d.Kind == choice.DecideFault && !o.Faults.Has(config.Fault(d.A)):
 		return "the option faults does not enable this class"
 	case replayed.Failure != nil:
 		return "the run does not reach this point before it fails"
 	case has("{fault}") && d.Kind != choice.DecideFault && !drawn:
-		return "the slot does not bring this fault"
+		return "no line injects this fault in this time slot"
 	case d.Kind == choice.DecideFaultTarget && replayed.Unapplied[fault] == "":
-		return "this fault strikes the master"
+		return "this fault always targets the master"
 	case d.Kind == choice.DecideFaultDuration && replayed.Unapplied[fault] == "":
 		return "this fault has no duration"
 	default:

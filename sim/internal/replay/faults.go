@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
-	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/internal/steps"
 )
 
@@ -49,8 +48,8 @@ func (r *Recording) Faults() []Fault {
 			line := g.format(d)
 			if r.Optional[d.Identity] {
 				line += " (no effect)"
-			} else if class, ok := classOf(d.Identity); ok {
-				line += " (" + class.Class().Description + ")"
+			} else if description := describeClass(line); description != "" && d == first {
+				line += " (" + description + ")"
 			}
 			lines = append(lines, line)
 		}
@@ -137,16 +136,4 @@ func groupKey(id choice.Identity) choice.Identity {
 	default:
 	}
 	return id
-}
-
-// classOf returns the class of the fault that a decision injects, if its line in a schedule names one.
-func classOf(id choice.Identity) (class config.Fault, ok bool) {
-	switch id.Kind {
-	case choice.DecideFault:
-		return config.Fault(id.A), true
-	case choice.DecideInject, choice.DecideDisaster, choice.DecideOutage, choice.DecideDestinationFault:
-		return config.Fault(id.M), true
-	default:
-		return 0, false
-	}
 }

@@ -1,26 +1,16 @@
 package replay
 
 import (
-	"fmt"
-	"strconv"
-	"strings"
-	"time"
-
-	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
-	"github.com/openvstorage/arakoon-go/core/replica"
-	"github.com/openvstorage/arakoon-go/sim/internal/check"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/internal/simnet"
-	"github.com/openvstorage/arakoon-go/sim/internal/workload"
 )
 
-// A phrase is a sentence template for one kind of decision. Each placeholder in braces expands to
-// one word: either a field of the decision's identity or, for {C}, the chosen value. A phrase
-// applies only to identities whose remaining fields equal those in fixed. A phrase without {C}
-// applies only to choice 1.
+// A phrase is a sentence template for one kind of decision. The placeholder {C} expands to the chosen
+// value, which may have several words. Every other placeholder expands to one word, which is a field of the
+// decision's identity. A phrase applies only to identities whose remaining fields equal those in fixed. A
+// phrase without {C} applies only to choice 1.
 //
 // [Placeholders] lists the placeholders, and identityFields maps them to the fields of the identity.
 type phrase struct {
@@ -33,299 +23,327 @@ type phrase struct {
 // Placeholders explains the placeholders of the sentence templates to users.
 const Placeholders = `{A} {B}           a node, such as n0
 {client}          a client, such as c1
-{N} {M}           an ordinal, such as 3rd
-{n}               the number of a time slot, starting at 1
+{N} {M}           an ordinal, such as 3rd. {N} counts from the start of the run, across restarts.
+{n}               the number of a time slot. Slot n begins after n half lease periods.
 {fault} {class}   a fault class, such as kill-master
-{msg} {response}  a kind of message, such as Accept
-{job}             a kind of job, such as sync
-{part}            a detail of a disaster, such as delay
-{C}               the chosen value: a node, a number, a name, or a duration from a fixed table`
+{msg} {response}  a type of message, such as Accept
+{job}             a type of background job, such as log-sync
+{C}               the chosen value: a node, a number, a text, or a duration from a fixed table.
+                  If several choices have the same name, the later ones end in "(variant 2)" and so on.`
 
-// A table returns the names of a decision's choices, indexed from 0. If a phrase has no table, its
-// choices are written as numbers.
-type table func(o *config.Options, id choice.Identity) []string
+// These parts are common to several phrases.
+const (
+	theMessage       = "the {N} {msg} message from node {A} to node {B}"
+	theJob           = "the {N} {job} job of node {A}"
+	goesDown         = "the {N} time that node {A} goes down"
+	isDown           = "while node {A} is down for the {N} time"
+	theOperation     = "the {N} operation of client {client}"
+	theRequest       = "the {N} request of client {client}"
+	theCorruption    = "the {N} attempt to corrupt the disk of node {A}"
+	withOtherDamage  = "together with log damage on another node"
+	theRecoveryTest  = "the {N} recovery test on a copy of the disk of node {A}"
+	theBackupRequest = "the {N} request from node {A} to the backup destination"
+	theDisaster      = "the disaster in time slot {n}"
+)
 
 // phrases lists all sentence templates in the order in which they are tried. A decision that
-// matches none of them is written with Decision.String. The texts are part of the schedule file
-// format, so changing one breaks saved schedules.
+// matches none of them is written with Decision.String. The texts and the names of the choices are part of
+// the schedule file format, so changing one breaks saved schedules.
+//
+// A sentence must be understandable without the other lines of its file. It must not begin with the name
+// of a header, or with "at" or "when", which begin steps.
 var phrases = []phrase{
-	{kind: choice.DecideLose, text: "lose the {N} {msg} from {A} to {B}"},
-	{kind: choice.DecideInject, text: "inject {class} at the {N} {msg} from {A} to {B}"},
-	{kind: choice.DecideDuplicate, text: "deliver the {N} {msg} from {A} to {B} twice"},
-	{kind: choice.DecideDelay, text: "the {N} {msg} from {A} to {B} takes {C}", choice: delayTimes},
-	{kind: choice.DecideCopyDelay, text: "the copy of the {N} {msg} from {A} to {B} takes {C}", choice: delayTimes},
-	{kind: choice.DecideLoopDelay, text: "{A} takes {C} before its {N} turn", choice: times(func(*config.Options) choice.Distribution { return choice.LoopDelays() })},
-	{kind: choice.DecideJobTime, text: "the {N} {job} of {A} takes {C}", choice: jobTimes},
-	{kind: choice.DecideResultDelay, text: "the result of the {N} {job} of {A} comes {C} late", choice: from1(times(func(o *config.Options) choice.Distribution { return choice.SyncTimes(o.Sync, o.Lease) }))},
-	{kind: choice.DecideStall, text: "the {N} {job} of {A} stalls for {C}", choice: times(func(o *config.Options) choice.Distribution { return choice.StallTimes(o.Lease) })},
-	{kind: choice.DecideJobCrash, text: "{A} dies in its {N} {job} before operation {C}"},
-	{kind: choice.DecideRenameCrash, text: "{A} dies right behind its {N} renaming of a file"},
-	{kind: choice.DecideOpenCrash, text: "{A} dies in its {N} start before operation {C}"},
-	{kind: choice.DecideCrashPower, text: "the {N} death of {A} is a power loss"},
-	{kind: choice.DecideCrashOps, text: "before its {N} death the jobs of {A} do {C} more operations", choice: numbers(cluster.CrashOps[:])},
-	{kind: choice.DecideImage, text: "the {N} power loss of {A} loses the {M} pending operation"},
-	{kind: choice.DecideImage, text: "a power loss behind the {N} death of {A} loses the {M} pending operation", fixed: choice.Identity{B: 1}},
-	{kind: choice.DecideTorn, text: "the {N} power loss of {A} tears the {M} pending operation at {C}"},
-	{kind: choice.DecideTorn, text: "a power loss behind the {N} death of {A} tears the {M} pending operation at {C}", fixed: choice.Identity{B: 1}},
-	{kind: choice.DecideDown, text: "{A} stays down for {C} after its {N} death", choice: times(func(o *config.Options) choice.Distribution { return choice.Downtimes(o.Lease) })},
-	{kind: choice.DecideFault, text: "slot {n} brings {fault}"},
-	{kind: choice.DecideFaultAt, text: "{fault} of slot {n} comes after {C}", choice: slotTimes},
-	{kind: choice.DecideFaultTarget, text: "{fault} of slot {n} strikes {C}", choice: orderedNodes},
-	{kind: choice.DecideFaultDuration, text: "{fault} of slot {n} lasts {C}", choice: faultTimes},
-	{kind: choice.DecideClockRate, text: "the {N} piece of the clock of {A} is {C}",
-		choice: words("right", "slow", "fast", "half-slow", "half-fast", "third-fast")},
-	{kind: choice.DecideClockRateDuration, text: "the {N} piece of the clock of {A} lasts {C}", choice: times(func(o *config.Options) choice.Distribution { return choice.ClockRateDurations(o.Lease) })},
-	{kind: choice.DecideLoopPause, text: "{A} stops for {C} after its {N} turn", choice: faultTimes},
-	{kind: choice.DecideReadPause, text: "{A} stops for {C} within its {N} read", choice: faultTimes},
-	{kind: choice.DecideReadAlone, text: "only the reader stops within the {N} read of {A}"},
-	{kind: choice.DecideLeaveOut, text: "the {N} node that is left out is {C}", choice: leftOut},
-	{kind: choice.DecideDiverge, text: "in slot {n} the store of {C} goes astray", choice: from1(nodeNames)},
-	{kind: choice.DecideLoseSite, text: "the {N} time that a datacentre might stay away {C} does", choice: siteNames},
-	{kind: choice.DecideClientOp, text: "the {N} operation of {client} is {C}", choice: operationNames},
-	{kind: choice.DecideClientKey, text: "the {N} operation of {client} draws {C} for its {M} key", choice: keyNames},
-	{kind: choice.DecideClientArg, text: "the {N} operation of {client} draws {C} for its {M} argument"},
-	{kind: choice.DecideClientNode, text: "after its {N} request {client} asks {C}", choice: askedNodes},
-	{kind: choice.DecideClientNode, text: "after its {N} request {client} reads at {C}", fixed: choice.Identity{M: 1}, choice: askedNodes},
-	{kind: choice.DecideClientDelay, text: "the {N} request of {client} takes {C}", choice: delayTimes},
-	{kind: choice.DecideClientDelay, text: "the answer to the {N} request of {client} takes {C}", fixed: choice.Identity{M: 1}, choice: delayTimes},
-	{kind: choice.DecideClientLose, text: "lose the {N} request of {client}"},
-	{kind: choice.DecideClientLose, text: "lose the answer to the {N} request of {client}", fixed: choice.Identity{M: 1}},
-	{kind: choice.DecideClientThink, text: "{client} waits {C} before its {N} operation", choice: thinkTimes},
-	{kind: choice.DecideClientThink, text: "{client} waits {C} behind its {N} request", fixed: choice.Identity{M: 1}, choice: thinkTimes},
-	{kind: choice.DecideSyncFault, text: "a sync of {A} that goes wrong {C}", choice: words(simdisk.SyncFails.String(), simdisk.SyncKeeps.String(),
-		simdisk.SyncReverts.String(), simdisk.SyncLate.String(), simdisk.SyncFalseAlarm.String())},
-	{kind: choice.DecideSyncLost, text: "the {N} sync of {A} that goes wrong loses the {M} write"},
-	{kind: choice.DecideWritebackError, text: "what the {N} crash of {A} leaves can't be written back"},
-	{kind: choice.DecideWritebackError, text: "what the {N} crash of {A} leaves lacks the {M} write"},
-	{kind: choice.DecideEvict, text: "memory of {A} drops what failed the {N} time after {C}", choice: faultTimes},
-	{kind: choice.DecideEvict, text: "memory of {A} drops of what failed the {N} time the {M} write"},
-	{kind: choice.DecidePartialWrite, text: "of the write in which {A} ends the {N} time {C} bytes are there", choice: numbers(cluster.CutWrites[:])},
-	{kind: choice.DecideMisread, text: "a read of the {N} {job} of {A} gives {C}", choice: cluster.MisreadWords},
-	{kind: choice.DecideMisreadAt, text: "it is read {C} of the {N} {job} of {A}", choice: numbers(cluster.MisreadAt[:])},
-	{kind: choice.DecideMisreadAgain, text: "it is the first that looks again in the {N} {job} of {A}"},
-	{kind: choice.DecideBulk, text: "the {N} update of the load draws {C} for its {M} part"},
-	{kind: choice.DecideAdminRequest, text: "slot {n} brings an order to {C}", choice: words("", "hand-over", "hand-over-to",
-		"waive", "restore", "collapse", "checkpoint", "stop", "shrink", "acknowledge", "backup")},
-	{kind: choice.DecideBackupHold, text: "the backup of slot {n} is read after a quarter of {C}", choice: faultTimes},
-	{kind: choice.DecideAdminTarget, text: "the order of slot {n} is for {C}", choice: orderedNodes},
-	{kind: choice.DecideFull, text: "the disk of {A} has {C} bytes left when it is full the {N} time", choice: numbers(cluster.FreeBytesWhenFull[:])},
-	{kind: choice.DecideLoseKind, text: "lose the {N} {msg} from {A} to {B} for its kind"},
-	{kind: choice.DecideBurst, text: "the {N} {msg} from {A} to {B} begins a bad patch of {C} messages", choice: from1(numbers(simnet.BurstLengths[:]))},
-	{kind: choice.DecideBurstLose, text: "the bad patch swallows the {N} {msg} from {A} to {B}"},
-	{kind: choice.DecideFrameDamage, text: "the frame of the {N} {msg} from {A} to {B} is damaged in way {C}"},
-	{kind: choice.DecideReset, text: "the connection breaks behind the {N} {msg} from {A} to {B} seen by {C}",
-		choice: words("", "both", "sender", "receiver", "nobody")},
-	{kind: choice.DecideResetLoss, text: "the {N} break from {A} to {B} takes {C} eighths of what is under way"},
-	{kind: choice.DecideRedial, text: "the {N} break from {A} to {B} lasts {C}", choice: times(func(o *config.Options) choice.Distribution { return choice.RedialDelays(o.Lease) })},
-	{kind: choice.DecideReplay, text: "the {N} {msg} from {A} to {B} comes again after {C}",
-		choice: from1(times(func(o *config.Options) choice.Distribution { return choice.ReplayDelays(o.Lease) }))},
-	{kind: choice.DecideLeaseReplay, text: "the {N} {msg} from {A} to {B} comes again for the {M} time after {C}",
-		choice: from1(times(func(o *config.Options) choice.Distribution { return choice.ReplayDelays(o.Lease) }))},
-	{kind: choice.DecideStaleResponse, choice: staleResponseTimes,
-		text: "the {N} {msg} from {A} to {B} brings back an old {response} after {C}"},
-	{kind: choice.DecideInheritedResponse, choice: staleResponseTimes,
-		text: "the {N} {msg} from {A} to {B} brings back the {response} for an earlier process after {C}"},
-	{kind: choice.DecideMidChange, text: "the {N} step of {A} in a change of members brings {C}", choice: cluster.MidChangeWords},
-	{kind: choice.DecideHostile, text: "the {N} turn of {A} begins with forgery {C} of a removed member"},
-	{kind: choice.DecideDisaster, text: "slot {n} brings the disaster {class}"},
-	{kind: choice.DecideDisasterPart, text: "the disaster of slot {n} has {part} {C}", choice: cluster.DisasterWords},
-	{kind: choice.DecideAllClocksJump, text: "slot {n} sets all wall clocks a year ahead"},
-	{kind: choice.DecideOutage, text: "slot {n} brings {class} for twice {C}", choice: faultTimes},
-	{kind: choice.DecideOutageTarget, text: "{class} of slot {n} affects only {C}", choice: from1(nodeNames)},
-	{kind: choice.DecideDestinationDelay, text: "the {N} {job} of {A} waits {C} for the destination", choice: faultTimes},
-	{kind: choice.DecideDestinationFault, text: "inject {class} in way {C} at the {N} request of {A} to the destination"},
-	{kind: choice.DecideBackupRequest, text: "slot {n} brings a request for a full backup"},
-	{kind: choice.DecideClockJump, text: "slot {n} sets the unreliable wall clock {C}", choice: words(cluster.ClockJumpWords...)},
-	{kind: choice.DecideLeasePeriod, text: "the {N} process of {A} starts with the other lease period"},
-	{kind: choice.DecideOldVersion, text: "the {N} process of {A} is of the build before"},
-	{kind: choice.DecideSlowJob, text: "the {N} {job} of {A} crawls for {C}", choice: from1(times(func(o *config.Options) choice.Distribution { return choice.SlowJobDelays(o.Lease) }))},
-	{kind: choice.DecideSyncTarget, text: "the {N} sync of {A} that goes wrong is of {C}", choice: words("", "the-store", "its-meta-page", "its-meta-page-again")},
-	{kind: choice.DecideLeftOutMode, text: "the {N} node that is left out stays {C}", choice: leftOutModes},
-	{kind: choice.DecideLeftOutMode, text: "the {N} node that is left out has a rhythm of {C}", fixed: choice.Identity{M: 1}, choice: numbers(cluster.FlapIntervals)},
-	{kind: choice.DecideLeftOutPeer, text: "the {N} node that is left out meets member {C}"},
-	{kind: choice.DecideReadHold, text: "{client} holds what answers its {N} request for {C}", choice: faultTimes},
-	{kind: choice.DecideWeakRead, text: "the {N} operation of {client} wants a state that is {C}", choice: words("", workload.Dirty.String(), workload.AtLeast.String())},
-	{kind: choice.DecideRequestBatch, text: "from its {N} request on {client} sends {C} more together"},
-	{kind: choice.DecideLateRequests, text: "the last {C} requests of connections reach {A} too late for its {N} turn"},
-	{kind: choice.DecideCancel, text: "{client} cancels its {N} request after a quarter of {C}", choice: faultTimes},
-	{kind: choice.DecideRetry, text: "{client} repeats its {N} request, whose outcome it doesn't know"},
-	{kind: choice.DecideLockOp, text: "{client} wants a lock in its {N} operation"},
-	{kind: choice.DecideUsers, text: "{client} changes or lists users in its {N} operation"},
-	{kind: choice.DecideMixed, text: "{client} does several things at once in its {N} operation"},
-	{kind: choice.DecideTimersFirst, text: "{A} looks at its clock first when it goes on the {N} time"},
-	{kind: choice.DecideLeftOutLoss, text: "lose the {N} {msg} from {A} to {B} for good"},
-	{kind: choice.DecideCorrupt, text: "make the {N} wound of the disk of {A}"},
-	{kind: choice.DecideCorrupt, text: "make the {N} wound of the disk of {A} beyond the budget", fixed: choice.Identity{M: 1}},
-	{kind: choice.DecideCorruptFile, text: "the {N} wound of the disk of {A} is in file {C}"},
-	{kind: choice.DecideCorruptOffset, text: "the {N} wound of the disk of {A} is {C} 65536ths into the file"},
-	{kind: choice.DecideCorruptBatchHeader, text: "the {N} wound of the disk of {A} is in the header of a batch at {C}"},
-	{kind: choice.DecideCorruptFileHeader, text: "the {N} wound of the disk of {A} is in the file's beginning at {C}"},
-	{kind: choice.DecideCorruptBit, text: "the {N} wound of the disk of {A} flips bit {C}"},
-	{kind: choice.DecideCorrupt, text: "ask the {N} time what damage would do to the disk of {A}", fixed: choice.Identity{B: 1}},
-	{kind: choice.DecideCorrupt, text: "the {N} damage that {A} is asked about is {C}", fixed: choice.Identity{B: 1, M: 1}, choice: whatIfNames},
-	{kind: choice.DecideCorruptFile, text: "the {N} damage that {A} is asked about is in file {C}", fixed: choice.Identity{B: 1}},
-	{kind: choice.DecideCorruptOffset, text: "the {N} damage that {A} is asked about is {C} 65536ths into the file", fixed: choice.Identity{B: 1}},
-	{kind: choice.DecideCorruptBatchHeader, text: "the {N} damage that {A} is asked about is in the header of a batch at {C}", fixed: choice.Identity{B: 1}},
-	{kind: choice.DecideCorruptFileHeader, text: "the {N} damage that {A} is asked about is in the file's beginning at {C}", fixed: choice.Identity{B: 1}},
-	{kind: choice.DecideCorruptBit, text: "the {N} damage that {A} is asked about flips bit {C}", fixed: choice.Identity{B: 1}},
-	{kind: choice.DecideCorrupt, text: "the {N} damage that {A} is asked about meets a read that gives {C}", fixed: choice.Identity{B: 1, M: 2}, choice: cluster.MisreadWords},
-	{kind: choice.DecideCorruptOffset, text: "the {N} damage that {A} is asked about meets the read {C} 65536ths into a start", fixed: choice.Identity{B: 1, M: 2}},
-	{kind: choice.DecideAfterCorruption, text: "with the {N} wound of its disk {A} {C}", choice: words("", "restarts", "loses-power")},
-	{kind: choice.DecideCorruptBatchHeader, text: "the {N} damage that spreads to {A} is in the header of a batch at {C}", fixed: choice.Identity{B: 3}},
-	{kind: choice.DecideCorruptBit, text: "the {N} damage that spreads to {A} flips bit {C}", fixed: choice.Identity{B: 3}},
-	{kind: choice.DecideAfterCorruption, text: "with the {N} damage that spreads to it {A} {C}", choice: words("", "restarts", "loses-power"), fixed: choice.Identity{B: 3}},
-	{kind: choice.DecideCorrupt, text: "the {N} damage that spreads to {A} exceeds the loss budget", fixed: choice.Identity{B: 3, M: 1}},
-	{kind: choice.DecideImages, text: "the {N} power loss of {A} leaves image {C}"},
-	{kind: choice.DecideImages, text: "the {N} power loss of {A} by its rule begins at {C}", fixed: choice.Identity{M: 1}},
-	{kind: choice.DecideImages, text: "a power loss behind the {N} death of {A} leaves image {C}", fixed: choice.Identity{B: 1}},
-	{kind: choice.DecideImages, text: "a power loss behind the {N} death of {A} by its rule begins at {C}", fixed: choice.Identity{B: 1, M: 1}},
-}
+	// Messages between nodes.
+	{kind: choice.DecideLose, text: "drop " + theMessage},
+	{kind: choice.DecideLoseKind,
+		text: "drop " + theMessage + ", because messages of its type are unreliable in this run"},
+	{kind: choice.DecideLeftOutLoss,
+		text: "drop " + theMessage + ", because one of the two nodes has permanently lossy links"},
+	{kind: choice.DecideBurst, text: "a burst of loss starts at " + theMessage + " and spans {C} messages",
+		choice: from1(numbers(simnet.BurstLengths[:]))},
+	{kind: choice.DecideBurstLose, text: "drop " + theMessage + " during a burst of loss"},
+	{kind: choice.DecideDelay, text: theMessage + " takes {C} to arrive", choice: delayTimes},
+	{kind: choice.DecideDuplicate, text: "deliver " + theMessage + " twice"},
+	{kind: choice.DecideCopyDelay, text: "the duplicate of " + theMessage + " takes {C} to arrive", choice: delayTimes},
+	{kind: choice.DecideInject, fixed: choice.Identity{M: uint32(config.FaultCoalesce)},
+		text: "hold back " + theMessage + " until the next message arrives"},
+	{kind: choice.DecideInject, text: `the fault "{class}" affects ` + theMessage},
+	{kind: choice.DecideFrameDamage, text: "corrupt the bytes of " + theMessage + " with random pattern {C}"},
+	{kind: choice.DecideReplay, text: "deliver " + theMessage + " again after {C}",
+		choice: from1(leaseTimes(choice.ReplayDelays))},
+	{kind: choice.DecideLeaseReplay, text: "deliver the {M} extra copy of " + theMessage + " after {C}",
+		choice: from1(leaseTimes(choice.ReplayDelays))},
+	{kind: choice.DecideStaleResponse,
+		text:   theMessage + " is followed after {C} by a copy of an old {response} response",
+		choice: from1(leaseTimes(choice.StaleResponseDelays))},
+	{kind: choice.DecideInheritedResponse,
+		text: theMessage + " is followed after {C} by a copy of a {response} response from before the " +
+			"sender restarted", choice: from1(leaseTimes(choice.StaleResponseDelays))},
+	{kind: choice.DecideReset, text: "reset the connection after " + theMessage + ", which {C}",
+		choice: words("", "both nodes detect", "only the sender detects", "only the receiver detects",
+			"neither node detects")},
+	{kind: choice.DecideResetLoss,
+		text: "the {N} reset of the connection from node {A} to node {B} loses {C}/8 of the data in flight"},
+	{kind: choice.DecideRedial,
+		text:   "after the {N} reset of the connection from node {A} to node {B}, reconnecting takes {C}",
+		choice: leaseTimes(choice.RedialDelays)},
+	{kind: choice.DecideHostile,
+		text: "before the {N} event loop iteration of node {A}, a removed member sends it forged " +
+			"messages with random seed {C}"},
 
-// words returns a table that does not depend on the options.
-func words(all ...string) table {
-	return func(*config.Options, choice.Identity) []string { return all }
-}
+	// Event loops and background jobs.
+	{kind: choice.DecideLoopDelay, text: "the {N} event loop iteration of node {A} starts after a delay of {C}",
+		choice: loopDelays},
+	{kind: choice.DecideLoopPause, text: "node {A} pauses for {C} after its {N} event loop iteration",
+		choice: faultTimes},
+	{kind: choice.DecideLateRequests,
+		text: "up to {C} of the pipelined client updates just miss the {N} event loop iteration of node {A}"},
+	{kind: choice.DecideReadPause,
+		text:   "node {A} pauses for {C} while it serves its {N} read, just before it checks its lease",
+		choice: faultTimes},
+	{kind: choice.DecideReadAlone,
+		text: "the pause in the {N} read that node {A} serves stops only that read, not the whole process"},
+	{kind: choice.DecideTimersFirst,
+		text: "after its {N} pause, node {A} handles expired timers before queued messages"},
+	{kind: choice.DecideJobTime, text: theJob + " takes {C}", choice: jobTimes},
+	{kind: choice.DecideSlowJob, text: theJob + " is slowed down by an extra {C}",
+		choice: from1(leaseTimes(choice.SlowJobDelays))},
+	{kind: choice.DecideStall, text: theJob + " is blocked by a stalled disk for {C}",
+		choice: leaseTimes(choice.StallTimes)},
+	{kind: choice.DecideResultDelay, text: "the result of " + theJob + " reaches the event loop {C} late",
+		choice: from1(syncTimes)},
 
-func numbers[T int | int64](all []T) table {
-	var list []string
-	for _, n := range all {
-		list = append(list, strconv.FormatInt(int64(n), 10))
-	}
-	return words(list...)
-}
+	// Crashes and restarts.
+	{kind: choice.DecideJobCrash,
+		text: "node {A} crashes in its {N} {job} job, before disk operation number {C} of that job"},
+	{kind: choice.DecideOpenCrash,
+		text: "node {A} crashes during its {N} startup, before disk operation number {C} of that startup"},
+	{kind: choice.DecideRenameCrash, text: "node {A} crashes right after it renames a file for the {N} time"},
+	{kind: choice.DecidePartialWrite,
+		text:   "the {N} crash that is injected into disk I/O on node {A} interrupts a write after {C} bytes",
+		choice: numbers(cluster.CutWrites[:])},
+	{kind: choice.DecideCrashPower, text: goesDown + ", the cause is a power loss"},
+	{kind: choice.DecideCrashOps, text: goesDown + ", its running jobs first complete {C} of their disk operations",
+		choice: numbers(cluster.CrashOps[:])},
+	{kind: choice.DecideDown, text: goesDown + ", it restarts after {C}", choice: leaseTimes(choice.Downtimes)},
+	{kind: choice.DecideLeasePeriod,
+		text: "on its {N} startup, node {A} switches between the normal and the long master lease period"},
+	{kind: choice.DecideOldVersion,
+		text: "on its {N} startup, node {A} runs a release with the previous protocol version"},
 
-// times returns a table of the durations in a distribution.
-func times(of func(*config.Options) choice.Distribution) table {
-	return func(o *config.Options, _ choice.Identity) []string {
-		var list []string
-		for _, t := range of(o) {
-			list = append(list, timeWord(time.Duration(t)))
-		}
-		return list
-	}
-}
+	// Power losses. B is 1 if the process was already down.
+	{kind: choice.DecideImage, text: goesDown + ", the power loss discards the {M} unsynced disk operation"},
+	{kind: choice.DecideTorn,
+		text: goesDown + ", the power loss tears the {M} unsynced disk operation at byte {C} of a sector"},
+	{kind: choice.DecideImages,
+		text: goesDown + ", the power loss discards unsynced disk operations according to pattern {C}"},
+	{kind: choice.DecideImages, fixed: choice.Identity{M: 1},
+		text: goesDown + ", the pattern of the power loss starts at the unsynced disk operation with index {C}"},
+	{kind: choice.DecideImage, fixed: choice.Identity{B: 1},
+		text: isDown + ", a power loss discards the {M} unsynced disk operation"},
+	{kind: choice.DecideTorn, fixed: choice.Identity{B: 1},
+		text: isDown + ", a power loss tears the {M} unsynced disk operation at byte {C} of a sector"},
+	{kind: choice.DecideImages, fixed: choice.Identity{B: 1},
+		text: isDown + ", a power loss discards unsynced disk operations according to pattern {C}"},
+	{kind: choice.DecideImages, fixed: choice.Identity{B: 1, M: 1},
+		text: isDown + ", the pattern of a power loss starts at the unsynced disk operation with index {C}"},
 
-// timeWord formats d with four significant digits. Distributions interpolate between round numbers,
-// so further digits would only show rounding errors.
-func timeWord(d time.Duration) string {
-	unit := time.Duration(1)
-	for d/unit >= 10_000 {
-		unit *= 10
-	}
-	return strings.ReplaceAll(d.Round(unit).String(), "µ", "u")
-}
+	// Faults in time slots.
+	{kind: choice.DecideFault, text: `in time slot {n}, inject the fault "{fault}"`},
+	{kind: choice.DecideFaultAt, text: `the fault "{fault}" in time slot {n} starts {C} after the slot begins`,
+		choice: slotTimes},
+	{kind: choice.DecideFaultTarget, text: `the fault "{fault}" in time slot {n} targets node {C}`,
+		choice: orderedNodes},
+	{kind: choice.DecideFaultDuration, text: `the fault "{fault}" in time slot {n} lasts {C}`, choice: faultTimes},
+	{kind: choice.DecideDiverge,
+		text:   "in time slot {n}, make node {C} apply a later update incorrectly, so that its state diverges",
+		choice: from1(nodeNames)},
+	{kind: choice.DecideMidChange,
+		text:   `the fault "{C}" occurs the {N} time that node {A} takes a step in a membership change`,
+		choice: cluster.MidChangeWords},
 
-// delayTimes returns the possible delays of a message. Messages between nodes use the distribution
-// of their link, and client messages use the distribution within a datacentre.
-func delayTimes(o *config.Options, id choice.Identity) []string {
-	name := o.Delay
-	if id.Kind == choice.DecideDelay || id.Kind == choice.DecideCopyDelay {
-		name = o.DelayBetween(core.Seat(id.A), core.Seat(id.B))
-	}
-	return times(func(o *config.Options) choice.Distribution { return choice.MessageDelays(name, o.Lease) })(o, id)
-}
+	// Admin requests.
+	{kind: choice.DecideAdminRequest, text: "in time slot {n}, an operator {C}", choice: adminRequests},
+	{kind: choice.DecideAdminTarget, text: "the operator's admin request in time slot {n} targets node {C}",
+		choice: orderedNodes},
+	{kind: choice.DecideBackupHold, text: "the backup that an operator opens in time slot {n} is read only after {C}",
+		choice: scaledFaultTimes(1, 4)},
+	{kind: choice.DecideBackupRequest, text: "in time slot {n}, an operator asks the master for a full backup"},
 
-// from1 shifts a table of choice names by one, so that its first name applies to choice 1 instead
-// of choice 0.
-func from1(of table) table {
-	return func(o *config.Options, id choice.Identity) []string { return append([]string{""}, of(o, id)...) }
-}
+	// Clocks.
+	{kind: choice.DecideClockRate, text: "during its {N} period of constant drift, the clock of node {A} runs {C}",
+		choice: clockRates},
+	{kind: choice.DecideClockRateDuration,
+		text:   "the clock of node {A} ends its {N} period of constant drift after {C}",
+		choice: leaseTimes(choice.ClockRateDurations)},
+	{kind: choice.DecideClockJump, text: "in time slot {n}, the wall clock of one node is set {C}",
+		choice: words(cluster.ClockJumpWords...)},
+	{kind: choice.DecideAllClocksJump, text: "in time slot {n}, the wall clocks of all nodes are set one year ahead"},
 
-func thinkTimes(o *config.Options, id choice.Identity) []string {
-	return times(func(o *config.Options) choice.Distribution { return choice.ThinkTimes(o.Think, o.Lease) })(o, id)
-}
+	// Faults that remain while the cluster must recover.
+	{kind: choice.DecideLeaveOut, text: "after fault injection ends, the {N} permanently faulty node is {C}",
+		choice: leftOut},
+	{kind: choice.DecideLeftOutMode, text: "the {N} permanently faulty node {C}", choice: leftOutModes},
+	{kind: choice.DecideLeftOutMode, fixed: choice.Identity{M: 1},
+		text:   "if the links of the {N} permanently faulty node flap, they are down for {C} at a time",
+		choice: flapTimes},
+	{kind: choice.DecideLeftOutPeer,
+		text: "if the {N} permanently faulty node treats one healthy peer differently, it is the peer with index {C}"},
+	{kind: choice.DecideLoseSite,
+		text: "datacentre {C} is cut off permanently when fault injection ends for the {N} time", choice: siteNames},
 
-func whatIfNames(*config.Options, choice.Identity) []string {
-	var names []string
-	for _, f := range check.WhatIfFaults {
-		names = append(names, f.String())
-	}
-	return names
-}
+	// Clients. An operation takes several requests if the client has to retry it.
+	{kind: choice.DecideClientThink, text: "client {client} waits {C} before it starts its {N} operation",
+		choice: thinkTimes},
+	{kind: choice.DecideClientThink, fixed: choice.Identity{M: 1},
+		text: "client {client} waits {C} after the response to its {N} request", choice: thinkTimes},
+	{kind: choice.DecideClientOp, text: theOperation + " has the type {C}", choice: operationNames},
+	{kind: choice.DecideLockOp, text: theOperation + " acquires or releases a lock"},
+	{kind: choice.DecideUsers, text: theOperation + " changes or lists user accounts"},
+	{kind: choice.DecideMixed, text: theOperation + " is a transaction of several random updates"},
+	{kind: choice.DecideWeakRead, text: theOperation + " is a read that {C}",
+		choice: words("", "may return arbitrarily stale data",
+			"may return stale data, but none older than the client has seen")},
+	{kind: choice.DecideClientKey, text: "the {M} random draw of a key for " + theOperation + " yields the key {C}",
+		choice: keyNames},
+	{kind: choice.DecideClientArg, text: theOperation + " uses the random number {C} for its {M} argument"},
+	{kind: choice.DecideClientNode, text: "after its {N} request is rejected, client {client} tries node {C}",
+		choice: askedNodes},
+	{kind: choice.DecideClientNode, fixed: choice.Identity{M: 1},
+		text:   "client {client} sends its {N} request, which need not go to the master, to node {C}",
+		choice: askedNodes},
+	{kind: choice.DecideClientDelay, text: theRequest + " takes {C} to reach the server", choice: delayTimes},
+	{kind: choice.DecideClientDelay, fixed: choice.Identity{M: 1},
+		text: "the response to " + theRequest + " takes {C} to arrive", choice: delayTimes},
+	{kind: choice.DecideClientLose, text: "drop " + theRequest},
+	{kind: choice.DecideClientLose, fixed: choice.Identity{M: 1}, text: "drop the response to " + theRequest},
+	{kind: choice.DecideRequestBatch, text: "client {client} sends its {N} request in one batch with up to {C} more"},
+	{kind: choice.DecideReadHold, text: theRequest + " is a slow read that holds its snapshot of the store for {C}",
+		choice: faultTimes},
+	{kind: choice.DecideCancel,
+		text:   "client {client} cancels its {N} request {C} after a node starts to forward it to the master",
+		choice: scaledFaultTimes(1, 4)},
+	{kind: choice.DecideRetry,
+		text: "client {client} resends the update of its {N} request, because the outcome is unknown"},
+	{kind: choice.DecideBulk,
+		text: "the {N} update of the background workload uses the random number {C} for its {M} parameter"},
 
-func faultTimes(o *config.Options, id choice.Identity) []string {
-	return times(func(o *config.Options) choice.Distribution { return choice.FaultDurations(o.Lease) })(o, id)
-}
+	// Failing disk operations.
+	{kind: choice.DecideSyncFault, text: "every failing fsync on node {A} {C}", choice: syncFailures},
+	{kind: choice.DecideSyncTarget, text: "the {N} failing fsync on node {A} is {C}",
+		choice: words("", "an fsync of the store file", "the fsync that commits a checkpoint",
+			"the fsync after the one that commits a checkpoint")},
+	{kind: choice.DecideSyncLost, text: "the {N} failing fsync on node {A} loses the {M} unsynced write"},
+	{kind: choice.DecideWritebackError, text: goesDown + ", the kernel fails to write its unsynced data to the disk"},
+	{kind: choice.DecideWritebackError,
+		text: goesDown + ", the kernel's failed writeback loses the {M} unsynced write"},
+	{kind: choice.DecideEvict,
+		text: "the page cache of node {A} evicts data that never reached the disk {C} after the {N} " +
+			"failed fsync or crash", choice: faultTimes},
+	{kind: choice.DecideEvict,
+		text: "the page cache of node {A} evicts the {M} write that never reached the disk after the " +
+			"{N} failed fsync or crash"},
+	{kind: choice.DecideFull, text: "the {N} time that the disk of node {A} fills up, {C} bytes remain free",
+		choice: numbers(cluster.FreeBytesWhenFull[:])},
+	{kind: choice.DecideMisread, text: "one disk read in " + theJob + " wrongly returns {C}",
+		choice: cluster.MisreadWords},
+	{kind: choice.DecideMisreadAt, text: "the disk read that returns wrong data in " + theJob + " is read number {C}",
+		choice: numbers(cluster.MisreadAt[:])},
+	{kind: choice.DecideMisreadAgain,
+		text: "the disk read that returns wrong data in " + theJob + " is the first repeated read"},
 
-var staleResponseTimes = from1(times(func(o *config.Options) choice.Distribution {
-	return choice.StaleResponseDelays(o.Lease)
-}))
+	// Corruption of durable data. B is 3 if another node has just lost log records.
+	{kind: choice.DecideCorrupt, text: "carry out " + theCorruption},
+	{kind: choice.DecideCorrupt, fixed: choice.Identity{M: 1},
+		text: theCorruption + " may destroy more data than the cluster can repair"},
+	{kind: choice.DecideCorruptFile, text: theCorruption + " targets the file with index {C}"},
+	{kind: choice.DecideCorruptOffset, text: theCorruption + " targets the offset at {C}/65536 of the file size"},
+	{kind: choice.DecideCorruptBatchHeader,
+		text: theCorruption + " targets a log batch header, at random position {C}"},
+	{kind: choice.DecideCorruptFileHeader, text: theCorruption + " targets byte {C} of the headers of a log file"},
+	{kind: choice.DecideCorruptBit, text: theCorruption + " flips bit {C} of the targeted byte"},
+	{kind: choice.DecideAfterCorruption, text: "after the {N} attempt to corrupt its disk, node {A} {C}",
+		choice: restartKinds},
+	{kind: choice.DecideCorrupt, fixed: choice.Identity{B: 3, M: 1},
+		text: withOtherDamage + ", " + theCorruption + " may destroy more data than the cluster can repair"},
+	{kind: choice.DecideCorruptBatchHeader, fixed: choice.Identity{B: 3},
+		text: withOtherDamage + ", " + theCorruption + " targets a log batch header, at random position {C}"},
+	{kind: choice.DecideCorruptBit, fixed: choice.Identity{B: 3},
+		text: withOtherDamage + ", " + theCorruption + " flips bit {C} of the targeted byte"},
+	{kind: choice.DecideAfterCorruption, fixed: choice.Identity{B: 3},
+		text: withOtherDamage + ", node {A} {C} after the {N} attempt to corrupt its disk", choice: restartKinds},
 
-func jobTimes(o *config.Options, id choice.Identity) []string {
-	if int(id.B) >= replica.JobKinds || !cluster.Writes(replica.JobKind(id.B)) {
-		return times(func(*config.Options) choice.Distribution { return choice.JobTimes() })(o, id)
-	}
-	return times(func(o *config.Options) choice.Distribution { return choice.SyncTimes(o.Sync, o.Lease) })(o, id)
-}
+	// The exact-recovery check, which corrupts a copy of a disk and recovers from it.
+	{kind: choice.DecideCorrupt, fixed: choice.Identity{B: 1},
+		text: "run the {N} recovery test on a corrupted copy of the disk of node {A}"},
+	{kind: choice.DecideCorrupt, fixed: choice.Identity{B: 1, M: 1},
+		text: theRecoveryTest + ` injects the fault "{C}"`, choice: whatIfNames},
+	{kind: choice.DecideCorruptFile, fixed: choice.Identity{B: 1},
+		text: theRecoveryTest + " corrupts the file with index {C}"},
+	{kind: choice.DecideCorruptOffset, fixed: choice.Identity{B: 1},
+		text: theRecoveryTest + " corrupts the offset at {C}/65536 of the file size"},
+	{kind: choice.DecideCorruptBatchHeader, fixed: choice.Identity{B: 1},
+		text: theRecoveryTest + " corrupts a log batch header, at random position {C}"},
+	{kind: choice.DecideCorruptFileHeader, fixed: choice.Identity{B: 1},
+		text: theRecoveryTest + " corrupts byte {C} of the headers of a log file"},
+	{kind: choice.DecideCorruptBit, fixed: choice.Identity{B: 1},
+		text: theRecoveryTest + " flips bit {C} of the corrupted byte"},
+	{kind: choice.DecideCorrupt, fixed: choice.Identity{B: 1, M: 2},
+		text: "in " + theRecoveryTest + ", one disk read wrongly returns {C}", choice: cluster.MisreadWords},
+	{kind: choice.DecideCorruptOffset, fixed: choice.Identity{B: 1, M: 2},
+		text: "in " + theRecoveryTest + ", the read that returns wrong data comes after {C}/65536 of all reads"},
 
-// slotTimes returns the possible start times of a fault, relative to the start of its time slot. A
-// slot lasts half a lease period.
-func slotTimes(o *config.Options, _ choice.Identity) []string {
-	var list []string
-	for c := range int64(1001) {
-		list = append(list, timeWord(time.Duration(c*int64(o.Lease)/2000)))
-	}
-	return list
-}
+	// The backup destination.
+	{kind: choice.DecideOutage, fixed: choice.Identity{M: uint32(config.FaultDestinationDown)},
+		text: "in time slot {n}, the backup destination becomes unreachable for {C}", choice: scaledFaultTimes(2, 1)},
+	{kind: choice.DecideOutage, fixed: choice.Identity{M: uint32(config.FaultDestinationFull)},
+		text: "in time slot {n}, the backup destination runs out of space for {C}", choice: scaledFaultTimes(2, 1)},
+	{kind: choice.DecideOutage, fixed: choice.Identity{M: uint32(config.FaultDestinationHang)},
+		text: "in time slot {n}, the backup destination stops responding for {C}", choice: scaledFaultTimes(2, 1)},
+	{kind: choice.DecideOutageTarget,
+		text:   `the outage "{class}" of the backup destination in time slot {n} affects only node {C}`,
+		choice: from1(nodeNames)},
+	{kind: choice.DecideDestinationDelay, text: theJob + " waits an extra {C} for the backup destination",
+		choice: faultTimes},
+	{kind: choice.DecideDestinationFault, fixed: choice.Identity{M: uint32(config.FaultDestinationFail)},
+		text: theBackupRequest + " fails without an effect"},
+	{kind: choice.DecideDestinationFault, fixed: choice.Identity{M: uint32(config.FaultDestinationLate)},
+		text: theBackupRequest + " fails, but takes effect {C} later", choice: faultTimes},
+	{kind: choice.DecideDestinationFault, fixed: choice.Identity{M: uint32(config.FaultDestinationLose)},
+		text:   theBackupRequest + " is executed, but its response is {C}",
+		choice: words("", "lost", "lost, and the request is executed again")},
 
-func nodeNames(o *config.Options, _ choice.Identity) []string {
-	var list []string
-	for s := range core.Seat(o.Nodes) {
-		list = append(list, config.NodeName(s))
-	}
-	return list
-}
-
-// leftOut returns the names of the ways in which one node can stay faulty while the rest of the
-// cluster must recover. In the first half of the list, the node runs with a permanent fault. In the
-// second half, it stays down. Within each half, n0 comes last.
-func leftOut(o *config.Options, id choice.Identity) []string {
-	list := []string{""}
-	nodes := nodeNames(o, id)
-	for _, how := range []string{"-broken", "-down"} {
-		for k := range nodes {
-			list = append(list, nodes[(k+1)%len(nodes)]+how)
-		}
-	}
-	return list
-}
-
-// siteNames returns the datacentre names, starting at choice 1.
-func siteNames(o *config.Options, _ choice.Identity) []string {
-	list := []string{""}
-	for s := range core.Seat(o.Datacentres) {
-		list = append(list, o.Datacentre(s))
-	}
-	return list
-}
-
-// leftOutModes returns the names of the permanent faults that a node can have while the rest of the
-// cluster must recover.
-func leftOutModes(*config.Options, choice.Identity) []string {
-	var list []string
-	for _, way := range cluster.PermanentFaults {
-		list = append(list, strings.ReplaceAll(way.Name, " ", "-"))
-	}
-	return list
-}
-
-// askedNodes names the choices for the node that a client contacts. Choices 0 and 1 both select n0.
-func askedNodes(o *config.Options, id choice.Identity) []string {
-	return append([]string{config.NodeName(0)}, nodeNames(o, id)...)
-}
-
-// orderedNodes returns the node names followed by n0 again, so that a non-default choice can also
-// select n0.
-func orderedNodes(o *config.Options, id choice.Identity) []string {
-	return append(nodeNames(o, id), config.NodeName(0))
-}
-
-func operationNames(o *config.Options, _ choice.Identity) []string { return workload.KindNames(o) }
-
-func keyNames(o *config.Options, _ choice.Identity) []string {
-	var list []string
-	for k := range o.Keys {
-		list = append(list, fmt.Sprintf("k%d", k))
-	}
-	return list
+	// Disasters.
+	{kind: choice.DecideDisaster, fixed: choice.Identity{M: uint32(config.FaultRollbackMost)},
+		text: "in time slot {n}, start a disaster that rolls the disks of a majority back to older images"},
+	{kind: choice.DecideDisaster, fixed: choice.Identity{M: uint32(config.FaultLoseMost)},
+		text: "in time slot {n}, start a disaster that loses a majority, so that an operator must recover the cluster"},
+	{kind: choice.DecideDisasterPart, fixed: choice.Identity{A: uint8(cluster.PartFirst)},
+		text: theDisaster + " affects a majority of consecutive nodes that starts with node {C}", choice: nodeNames},
+	{kind: choice.DecideDisasterPart, fixed: choice.Identity{A: uint8(cluster.PartExtra)},
+		text: theDisaster + " affects {C}", choice: cluster.DisasterWords},
+	{kind: choice.DecideDisasterPart, fixed: choice.Identity{A: uint8(cluster.PartLag)},
+		text:   theDisaster + " first partitions the minority for {C}, so that it falls behind",
+		choice: disasterTimes(1)},
+	{kind: choice.DecideDisasterPart, fixed: choice.Identity{A: uint8(cluster.PartSkew)},
+		text: theDisaster + " rolls the nodes back to disk images that were taken {C} apart", choice: disasterTimes(4)},
+	{kind: choice.DecideDisasterPart, fixed: choice.Identity{A: uint8(cluster.PartDelay)},
+		text:   theDisaster + " waits {C} before a rollback of the disks, or half as long before a recovery",
+		choice: disasterTimes(1)},
+	{kind: choice.DecideDisasterPart, fixed: choice.Identity{A: uint8(cluster.PartOthers)},
+		text: "after " + theDisaster + ", the nodes that were not rolled back are {C}", choice: cluster.DisasterWords},
+	{kind: choice.DecideDisasterPart, fixed: choice.Identity{A: uint8(cluster.PartAway)},
+		text:   "after " + theDisaster + ", the unreachable nodes stay unreachable for an extra {C}",
+		choice: disasterTimes(1)},
+	{kind: choice.DecideDisasterPart, fixed: choice.Identity{A: uint8(cluster.PartReplaced)},
+		text:   "after " + theDisaster + ", the machines of the lost majority start again {C}",
+		choice: cluster.DisasterWords},
+	{kind: choice.DecideDisasterPart, fixed: choice.Identity{A: uint8(cluster.PartReturn)},
+		text: "after " + theDisaster + ", the lost majority {C}", choice: cluster.DisasterWords},
+	{kind: choice.DecideDisasterPart, fixed: choice.Identity{A: uint8(cluster.PartCopies)},
+		text: "the recovery from " + theDisaster + " reads the survivor's disk and {C}", choice: cluster.DisasterWords},
+	{kind: choice.DecideDisasterPart, fixed: choice.Identity{A: uint8(cluster.PartSkip)},
+		text: "the recovery from " + theDisaster + " skips {C}", choice: cluster.DisasterWords},
+	{kind: choice.DecideDisasterPart, fixed: choice.Identity{A: uint8(cluster.PartCrash)},
+		text: "a power loss interrupts the recovery from " + theDisaster + " before disk operation number {C}"},
 }

@@ -138,15 +138,20 @@ var topicOf = map[choice.DecisionKind]int{ // never iterated, so map order canno
 	choice.DecideClientDelay: topicClients, choice.DecideClientLose: topicClients, choice.DecideClientThink: topicClients, choice.DecideBulk: topicClients,
 }
 
+// preamble is the comment at the top of a schedule file.
+const preamble = `# An arakoon-sim schedule. Decisions that are not listed take their default: no fault and the shortest delay.
+# Ordinals count from the start of the run. A time slot lasts half a lease period.
+`
+
 // Text returns the recording in the schedule file format. The file starts with "name value" header
 // lines, followed by the steps and then one decision per line.
 // Decisions are grouped by topic, and within a topic they
 // appear in the order in which the run made them. A trailing "#" comment gives the simulated time
-// of each decision in seconds.
+// of each decision in seconds, and describes the fault class that the line names.
 func (r *Recording) Text() string {
 	var b strings.Builder
 	if !r.Random {
-		b.WriteString("# An arakoon-sim schedule. Decisions that are not listed take their default: no fault and the shortest delay.\n")
+		b.WriteString(preamble)
 	}
 	for _, h := range headers {
 		if value := h.print(r); value != "" {
@@ -166,7 +171,11 @@ func (r *Recording) Text() string {
 		if r.Optional[d.Identity] {
 			text = optionalPrefix + text
 		}
-		lines[topicOf[d.Kind]] = append(lines[topicOf[d.Kind]], fmt.Sprintf("%-72s # %s", text, cluster.FormatTime(d.Time)))
+		comment := "at " + cluster.FormatTime(d.Time) + "s"
+		if description := describeClass(text); description != "" {
+			comment += ": " + description
+		}
+		lines[topicOf[d.Kind]] = append(lines[topicOf[d.Kind]], fmt.Sprintf("%-88s # %s", text, comment))
 	}
 	for t, list := range lines {
 		if list != nil {
@@ -225,10 +234,10 @@ var headers = []header{
 		return err
 	}},
 	nameHeader("check", "check", func(r *Recording) *string { return &r.Check }, isCheck),
-	textHeader("said", func(r *Recording) *string { return &r.Message }),
+	textHeader("failure", func(r *Recording) *string { return &r.Message }),
 	textHeader("cause", func(r *Recording) *string { return &r.Cause }),
 	nameHeader("needs", "exception", func(r *Recording) *string { return &r.Needs }, isException),
-	textHeader("plant", func(r *Recording) *string { return &r.Inject }),
+	textHeader("inject", func(r *Recording) *string { return &r.Inject }),
 	textHeader("commit", func(r *Recording) *string { return &r.Commit }),
 }
 

@@ -22,7 +22,7 @@ func TestPhrasesParseBackUnambiguously(t *testing.T) {
 	o := config.Swarm(11)
 	o.Nodes, o.Keys = 5, 6
 	g := newWording(o)
-	said := map[string]choice.Decision{}
+	printed := map[string]choice.Decision{}
 	worded := 0
 	rounds := 800
 	if testing.Short() {
@@ -39,10 +39,10 @@ func TestPhrasesParseBackUnambiguously(t *testing.T) {
 				d.B, d.Msg = uint8(dice.Below(8)), choice.Pick(dice, 0, core.KindAccept, core.KindAccepted, 40)
 			}
 			line := g.format(d)
-			if before, ok := said[line]; ok {
+			if before, ok := printed[line]; ok {
 				require.Equal(t, before, d, line)
 			}
-			said[line] = d
+			printed[line] = d
 			got, err := g.parse(line)
 			require.NoError(t, err, line)
 			require.Equal(t, d, got, line)
@@ -54,6 +54,28 @@ func TestPhrasesParseBackUnambiguously(t *testing.T) {
 	require.Greater(t, worded, 10*rounds, "most decisions have words")
 }
 
+// No phrase is hidden by an earlier one, or is mistaken for a header.
+func TestEveryPhraseParsesAsItsOwnDecision(t *testing.T) {
+	o := config.Swarm(11)
+	o.Datacentres = 2
+	g := newWording(o)
+	for k, p := range phrases {
+		d := choice.Decision{Identity: p.fixed, Choice: 1}
+		d.Kind = p.kind
+		if strings.Contains(p.text, "{msg}") {
+			d.Msg = core.KindAccept
+		}
+		if strings.Contains(p.text, "{M}") || strings.Contains(p.text, "{response}") {
+			d.M = 2
+		}
+		line := g.fill(k, d)
+		require.Nil(t, headerOf(line), line)
+		got, err := g.parse(line)
+		require.NoError(t, err, line)
+		require.Equal(t, d, got, line)
+	}
+}
+
 // A new kind of decision needs a phrase in phrases.go, and a topic unless it belongs to a fault.
 func TestEveryDecisionKindHasAPhrase(t *testing.T) {
 	for k := choice.DecisionKind(1); k < choice.DecisionEnd; k++ {
@@ -62,6 +84,7 @@ func TestEveryDecisionKindHasAPhrase(t *testing.T) {
 	for k := core.MessageKind(1); k < core.MessageKind(len(oracle.MessageNames)); k++ {
 		require.NotEmpty(t, oracle.MessageNames[k])
 	}
+	require.NotContains(t, jobWords, "", "a new kind of job needs a name")
 	require.Equal(t, int(core.KindConfirmed), len(oracle.MessageNames)-1, "a new message gets a name")
 }
 
@@ -70,25 +93,43 @@ func TestPhrasesOfSampleDecisions(t *testing.T) {
 	o.Delay, o.Sync, o.Nodes = "lan", "slow", 3
 	g := newWording(o)
 	for line, d := range map[string]choice.Decision{ // the cases are independent
-		"lose the 3rd Accept from n2 to n1":                        {Identity: choice.Identity{Kind: choice.DecideLose, A: 2, B: 1, Msg: 9, N: 3}, Choice: 1},
-		"the 11th Accept from n2 to n1 takes 5ms":                  {Identity: choice.Identity{Kind: choice.DecideDelay, A: 2, B: 1, Msg: 9, N: 11}, Choice: 59},
-		"the 5th sync of n0 takes 125ms":                           {Identity: choice.Identity{Kind: choice.DecideJobTime, A: 0, N: 5}, Choice: 31},
-		"power of slot 7 strikes n2":                               {Identity: choice.Identity{Kind: choice.DecideFaultTarget, A: 1, N: 7}, Choice: 2},
-		"power of slot 7 comes after 250.5ms":                      {Identity: choice.Identity{Kind: choice.DecideFaultAt, A: 1, N: 7}, Choice: 501},
-		"the 2nd power loss of n0 loses the 1st pending operation": {Identity: choice.Identity{Kind: choice.DecideImage, A: 0, N: 2, M: 1}, Choice: 1},
-		"crash of slot 1 lasts 1s:10":                              {Identity: choice.Identity{Kind: choice.DecideFaultDuration, A: 0, N: 1}, Choice: 10},
-		"lose 0 0 9 1 0 = 2":                                       {Identity: choice.Identity{Kind: choice.DecideLose, Msg: 9, N: 1}, Choice: 2},
+		"drop the 3rd Accept message from node n2 to node n1": {
+			Identity: choice.Identity{Kind: choice.DecideLose, A: 2, B: 1, Msg: 9, N: 3}, Choice: 1},
+		"the 11th Accept message from node n2 to node n1 takes 5ms to arrive": {
+			Identity: choice.Identity{Kind: choice.DecideDelay, A: 2, B: 1, Msg: 9, N: 11}, Choice: 59},
+		"the 5th log-sync job of node n0 takes 125ms": {
+			Identity: choice.Identity{Kind: choice.DecideJobTime, A: 0, N: 5}, Choice: 31},
+		`the fault "power" in time slot 7 targets node n2`: {
+			Identity: choice.Identity{Kind: choice.DecideFaultTarget, A: 1, N: 7}, Choice: 2},
+		`the fault "power" in time slot 7 starts 250.5ms after the slot begins`: {
+			Identity: choice.Identity{Kind: choice.DecideFaultAt, A: 1, N: 7}, Choice: 501},
+		"the 2nd time that node n0 goes down, the power loss discards the 1st unsynced disk operation": {
+			Identity: choice.Identity{Kind: choice.DecideImage, A: 0, N: 2, M: 1}, Choice: 1},
+		`the fault "crash" in time slot 1 lasts 1s (variant 2)`: {
+			Identity: choice.Identity{Kind: choice.DecideFaultDuration, A: 0, N: 1}, Choice: 10},
+		"the 3rd operation of client c1 has the type Set (variant 2)": {
+			Identity: choice.Identity{Kind: choice.DecideClientOp, A: 1, N: 3}, Choice: 2},
+		"in time slot 4, an operator shuts a node down gracefully": {
+			Identity: choice.Identity{Kind: choice.DecideAdminRequest, N: 4}, Choice: 7},
+		"lose 0 0 9 1 0 = 2": {
+			Identity: choice.Identity{Kind: choice.DecideLose, Msg: 9, N: 1}, Choice: 2},
 	} {
 		require.Equal(t, line, g.format(d))
 		got, err := g.parse(line)
 		require.NoError(t, err)
 		require.Equal(t, d, got)
 	}
-	d, err := g.parse("the 11th  Accept from n2 to n1 takes 0.005s")
+	d, err := g.parse("the 11th Accept message from node n2 to node n1 takes 0.005s to arrive")
 	require.NoError(t, err)
 	require.Equal(t, uint32(59), d.Choice, "times may be written as one likes")
-	for _, wrong := range []string{"lose the 3th Accept from n2 to n1", "lose the 3rd Akzept from n2 to n1", "the 5th sync of n0 takes 1s",
-		"lose the 3rd Accept from n2", "lose the 3rd Accept from n2 to n999", "the 5th sync of n0 takes 9ms:31"} {
+	for _, wrong := range []string{
+		"drop the 3th Accept message from node n2 to node n1",
+		"drop the 3rd Akzept message from node n2 to node n1",
+		"the 5th log-sync job of node n0 takes 1s",
+		"drop the 3rd Accept message from node n2",
+		"drop the 3rd Accept message from node n2 to node n999",
+		"the 5th log-sync job of node n0 takes 9ms (variant 31)",
+	} {
 		_, err := g.parse(wrong)
 		require.Error(t, err, wrong)
 	}
@@ -101,7 +142,7 @@ func TestRecordingReadsBackAndReplays(t *testing.T) {
 	text := rec.Text()
 	got, err := ParseRecording("f", text)
 	require.NoError(t, err)
-	require.Equal(t, text[:200], got.Text()[:200])
+	require.Equal(t, text[:300], got.Text()[:300])
 	require.ElementsMatch(t, undated(rec.Decisions), got.Decisions)
 	again := got.Replay()
 	require.Equal(t, r.Hash, again.Hash)
@@ -137,19 +178,21 @@ func undated(all []choice.Decision) (out []choice.Decision) {
 }
 
 func TestRecordingErrorsNameTheLine(t *testing.T) {
-	for text, want := range map[string]string{ // the cases are independent
-		"seed x":                        "f:1: ",
-		"\n# a\noptions nodes=99":       "f:3: sim: option nodes=99",
-		"seed 1\n\nlose the 1st Accept": "f:3: ",
-		"seed 1\nlose the 1st PreVote from n0 to n1\nlose the 1st PreVote from n0 to n1": "f:3: sim: duplicate of the decision on line 2",
-		"options nodes=5\noptions leases=10":                                             `f:2: sim: duplicate of the header "options" on line 1`,
-		"seed 1\nneeds":                                                                  `f:2: sim: the header "needs" has no value`,
-		"needs foo":                                                                      `f:1: sim: unknown exception "foo"`,
-		"check foo":                                                                      `f:1: sim: unknown check "foo"`,
-		"isolate of slot 4 strikes n3":                                                   "expected one of n1, n2, n0",
-		"isolate of slot 4 lasts 3.3s":                                                   "expected one of ",
-		"crash of slot 4 comes after 0s":                                                 "0s is the default",
+	for _, c := range [][2]string{
+		{"seed x", "f:1: "},
+		{"\n# a\noptions nodes=99", "f:3: sim: option nodes=99"},
+		{"seed 1\n\ndrop the 1st Accept message", "f:3: "},
+		{"seed 1\ndrop the 1st PreVote message from node n0 to node n1\ndrop the 1st PreVote message from node n0 to node n1",
+			"f:3: sim: duplicate of the decision on line 2"},
+		{"options nodes=5\noptions leases=10", `f:2: sim: duplicate of the header "options" on line 1`},
+		{"seed 1\nneeds", `f:2: sim: the header "needs" has no value`},
+		{"needs foo", `f:1: sim: unknown exception "foo"`},
+		{"check foo", `f:1: sim: unknown check "foo"`},
+		{`the fault "isolate" in time slot 4 targets node n3`, `expected one of "n1", "n2", "n0"`},
+		{`the fault "isolate" in time slot 4 lasts 3.3s`, "expected one of "},
+		{`the fault "crash" in time slot 4 starts 0s after the slot begins`, "0s is the default"},
 	} {
+		text, want := c[0], c[1]
 		_, err := ParseRecording("f", text)
 		require.ErrorContains(t, err, want)
 	}
@@ -211,44 +254,52 @@ func replaysClean(t *testing.T, file string) {
 }
 
 func TestFaultsWithoutAnEffectAreReportedWithTheReason(t *testing.T) {
-	const dies = "slot 4 brings crash\nn0 stays down for 3s after its 1st death\n"
-	for lines, want := range map[string]string{ // the cases are independent
-		"slot 4 brings kill-master":                                   "",
-		"lose the 1st Accept from n6 to n1":                           `f:3: "lose the 1st Accept from n6 to n1" has no effect: there is no node n6`,
-		"optional: lose the 1st Accept from n6 to n1":                 "",
-		"the 1st Accept from n6 to n1 takes 200us":                    "",
-		"lose the 900th Accept from n0 to n1":                         "does not reach this point",
-		"lose the 1st request of c0":                                  "there is no client c0",
-		"slot 9 brings crash":                                         "the slots are 1 to 7",
-		"slot 8 brings crash":                                         "fault injection has stopped",
-		"slot 4 brings lose":                                          "not injected in slots",
-		"crash of slot 4 strikes n1":                                  "the slot does not bring this fault",
-		"slot 4 brings crash\ncrash of slot 4 lasts 4s":               "has no duration",
-		"slot 4 brings kill-master\nkill-master of slot 4 strikes n1": "strikes the master",
-		dies + "slot 5 brings restart":                                "the node is down",
-		"slot 4 brings flip":                                          "the option rot is 0",
-		"slot 4 brings waive":                                         "does not allow it",
-		"slot 4 brings kill-source":                                   "no node sends a snapshot",
-		"slot 7 brings rollback":                                      "cannot be restored",
-		"slot 4 brings the disaster lose-most":                        "",
-		"slot 8 brings the disaster rollback-most":                    "until the disaster strikes",
-		"in slot 4 the store of n1 goes astray":                       "needs the option period",
-		"options nodes=2\nslot 4 brings bridge":                       "too small",
-		"options nodes=1\nslot 4 brings transfers":                    "no other voter",
-		"slot 4 brings transfers":                                     "",
-		"slot 4 brings sync-error":                                    "no sync of the node fails",
-		"slot 4 brings sync-error\nslot 5 brings drop-master":         "",
-		dies + "slot 5 brings restart-loop":                           "the node is down",
-		"slot 4 brings restart-loop":                                  "",
-		"slot 4 brings unseen":                                        "no clients",
-		"slot 4 brings wipe\nwipe of slot 4 lasts 4s":                 "needs the option addresses",
-		"slot 4 brings votes\nvotes of slot 4 strikes n2":             "a particular node",
-		"slot 4 brings isolate\nisolate of slot 4 strikes n0":         "",
-		"crash of slot 4 lasts 1000ms":                                `"crash of slot 4 lasts 1000ms" has no effect`,
-		"ask the 1st time what damage would do to the disk of n9":     "there is no node n9",
-		"c9 repeats its 9th request, whose outcome it doesn't know":   "there is no client c9",
-		"needs clock-drift":                                           `f:3: "needs clock-drift" is not met`,
+	const dies = "in time slot 4, inject the fault \"crash\"\nthe 1st time that node n0 goes down, it restarts after 3s\n"
+	for _, c := range [][2]string{
+		{`in time slot 4, inject the fault "kill-master"`, ""},
+		{"drop the 1st Accept message from node n6 to node n1",
+			`f:3: "drop the 1st Accept message from node n6 to node n1" has no effect: there is no node n6`},
+		{"optional: drop the 1st Accept message from node n6 to node n1", ""},
+		{"the 1st Accept message from node n6 to node n1 takes 200us to arrive", ""},
+		{"drop the 900th Accept message from node n0 to node n1", "does not reach this point"},
+		{"drop the 1st request of client c0", "there is no client c0"},
+		{`in time slot 9, inject the fault "crash"`, "the time slots are 1 to 7"},
+		{`in time slot 8, inject the fault "crash"`, "fault injection has stopped"},
+		{`in time slot 4, inject the fault "lose"`, "not injected in time slots"},
+		{`the fault "crash" in time slot 4 targets node n1`, "no line injects this fault"},
+		{"in time slot 4, inject the fault \"crash\"\nthe fault \"crash\" in time slot 4 lasts 4s", "has no duration"},
+		{"in time slot 4, inject the fault \"kill-master\"\nthe fault \"kill-master\" in time slot 4 targets node n1",
+			"targets the master"},
+		{dies + `in time slot 5, inject the fault "restart"`, "the node is down"},
+		{`in time slot 4, inject the fault "flip"`, "the option rot is 0"},
+		{`in time slot 4, inject the fault "waive"`, "does not allow it"},
+		{`in time slot 4, inject the fault "kill-source"`, "no node sends a snapshot"},
+		{`in time slot 7, inject the fault "rollback"`, "cannot be restored"},
+		{"in time slot 4, start a disaster that loses a majority, so that an operator must recover the cluster", ""},
+		{"in time slot 8, start a disaster that rolls the disks of a majority back to older images",
+			"until the disaster strikes"},
+		{"in time slot 4, make node n1 apply a later update incorrectly, so that its state diverges",
+			"needs the option period"},
+		{"options nodes=2\nin time slot 4, inject the fault \"bridge\"", "too small"},
+		{"options nodes=1\nin time slot 4, inject the fault \"transfers\"", "no other voter"},
+		{`in time slot 4, inject the fault "transfers"`, ""},
+		{`in time slot 4, inject the fault "sync-error"`, "no sync of the node fails"},
+		{"in time slot 4, inject the fault \"sync-error\"\nin time slot 5, inject the fault \"drop-master\"", ""},
+		{dies + `in time slot 5, inject the fault "restart-loop"`, "the node is down"},
+		{`in time slot 4, inject the fault "restart-loop"`, ""},
+		{`in time slot 4, inject the fault "unseen"`, "no clients"},
+		{"in time slot 4, inject the fault \"wipe\"\nthe fault \"wipe\" in time slot 4 lasts 4s",
+			"needs the option addresses"},
+		{"in time slot 4, inject the fault \"votes\"\nthe fault \"votes\" in time slot 4 targets node n2",
+			"a particular node"},
+		{"in time slot 4, inject the fault \"isolate\"\nthe fault \"isolate\" in time slot 4 targets node n0", ""},
+		{`the fault "crash" in time slot 4 lasts 1000ms`,
+			`lasts 1000ms" has no effect`},
+		{"run the 1st recovery test on a corrupted copy of the disk of node n9", "there is no node n9"},
+		{"client c9 resends the update of its 9th request, because the outcome is unknown", "there is no client c9"},
+		{"needs clock-drift", `f:3: "needs clock-drift" is not met`},
 	} {
+		lines, want := c[0], c[1]
 		// The options of a case extend the common header.
 		text := strings.Replace("seed 1\noptions leases=4,clients=0\n"+lines, "clients=0\noptions ", "clients=0,", 1)
 		rec, err := ParseRecording("f", text)

@@ -57,7 +57,7 @@ func TestShrinkKeepsTheFailure(t *testing.T) {
 func TestShrinkReducesARollbackOfAMajorityToARestart(t *testing.T) {
 	defer core.ClearInjectedBugs()
 	require.NoError(t, core.Inject("quarantine-skipped"))
-	rec, err := ParseRecording("f", "slot 2 brings the disaster rollback-most\nthe disaster of slot 2 has others down")
+	rec, err := ParseRecording("f", "in time slot 2, start a disaster that rolls the disks of a majority back to older images\nafter the disaster in time slot 2, the nodes that were not rolled back are down")
 	require.NoError(t, err)
 	s, err := Shrink(rec, Budget{})
 	require.NoError(t, err)

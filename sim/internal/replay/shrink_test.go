@@ -108,7 +108,7 @@ func TestShrinkReplacesLossesWithPartitions(t *testing.T) {
 }
 
 func TestShrinkReplacesADisasterWithASimplerFault(t *testing.T) {
-	rec, err := ParseRecording("f", "slot 2 brings the disaster rollback-most\nthe disaster of slot 2 has first-node n1")
+	rec, err := ParseRecording("f", "in time slot 2, start a disaster that rolls the disks of a majority back to older images\nthe disaster in time slot 2 affects a majority of consecutive nodes that starts with node n1")
 	require.NoError(t, err)
 	rec.Decisions[0].Time = int64(rec.Options.Lease)
 	crash := choice.Identity{Kind: choice.DecideFault, A: uint8(config.FaultCrash), N: 2}
@@ -124,7 +124,7 @@ func TestShrinkPrefersTheSimplerFaultToTheShorterRun(t *testing.T) {
 	restart := choice.Identity{Kind: choice.DecideFault, A: uint8(config.FaultRestart), N: 3}
 	target := restart
 	target.Kind = choice.DecideFaultTarget
-	for _, line := range []string{"slot 2 brings power-all", "n2 dies in its 4th sync before operation 1"} {
+	for _, line := range []string{`in time slot 2, inject the fault "power-all"`, "node n2 crashes in its 4th log-sync job, before disk operation number 1 of that job"} {
 		rec, err := ParseRecording("f", line)
 		require.NoError(t, err)
 		rec.Decisions[0].Time = int64(rec.Options.Lease)
@@ -173,7 +173,7 @@ func TestShrinkDrawsARunWithoutJitter(t *testing.T) {
 }
 
 func TestShrinkDropsFaultsWithoutAnEffectUnlessTheFailureNeedsThem(t *testing.T) {
-	rec, err := ParseRecording("f", "slot 2 brings wipe\nslot 3 brings crash")
+	rec, err := ParseRecording("f", "in time slot 2, inject the fault \"wipe\"\nin time slot 3, inject the fault \"crash\"")
 	require.NoError(t, err)
 	wipe := rec.Decisions[0].Identity
 	for _, needed := range []bool{false, true} {

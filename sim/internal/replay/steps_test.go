@@ -124,7 +124,7 @@ var invalidSteps = [][2]string{
 	{"write 0 keys", "from 1 to"},
 	{"nodes 5", `did you mean "options nodes=5"`},
 	{"options nodes=5", "move the header"},
-	{"lose the 1st Accept from n1", `did you mean "lose the {N} {msg} from {A} to {B}"`},
+	{"drop the 1st Accept message from node n1", `did you mean "drop the {N} {msg} message from node {A} to node {B}"`},
 }
 
 func TestSteps_ErrorsGiveTheLineAndASuggestion(t *testing.T) {
@@ -222,7 +222,7 @@ func FuzzParseRecording(f *testing.F) {
 		f.Add(c[0])
 	}
 	f.Add("scenario a\noptions nodes=5\nlet x be n0, a follower\nat 1s: optional: when x votes: kill x for 1s\nwait 1s")
-	f.Add("seed 1\nslot 4 brings isolate\nisolate of slot 4 lasts 4s\nexpect no write succeeds for 1s # comment")
+	f.Add("seed 1\nin time slot 4, inject the fault \"isolate\"\nthe fault \"isolate\" in time slot 4 lasts 4s\nexpect no write succeeds for 1s # comment")
 	f.Fuzz(func(t *testing.T, text string) {
 		rec, err := ParseRecording("f", text)
 		if err != nil {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
-	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
@@ -34,10 +33,29 @@ func newWording(o config.Options) *wording {
 	return &wording{opts: o, tables: map[tableKey][]string{}}
 }
 
+// A templateWord is one word of a phrase. It is either literal text, or a placeholder with the punctuation
+// around it.
+type templateWord struct {
+	prefix      string // the whole word if there is no placeholder
+	placeholder string
+	suffix      string
+}
+
+// valuePlaceholder stands for the chosen value.
+const valuePlaceholder = "{C}"
+
 // phraseWords holds the text of each phrase, split into words.
-var phraseWords = func() (all [][]string) {
-	for _, p := range phrases {
-		all = append(all, strings.Fields(p.text))
+var phraseWords = func() [][]templateWord {
+	all := make([][]templateWord, len(phrases))
+	for k, p := range phrases {
+		for word := range strings.FieldsSeq(p.text) {
+			w := templateWord{prefix: word}
+			if begin := strings.Index(word, "{"); begin >= 0 {
+				end := strings.Index(word, "}") + 1
+				w = templateWord{prefix: word[:begin], placeholder: word[begin:end], suffix: word[end:]}
+			}
+			all[k] = append(all[k], w)
+		}
 	}
 	return all
 }()
@@ -62,12 +80,13 @@ func (g *wording) format(d choice.Decision) string {
 func (g *wording) fill(k int, d choice.Decision) string {
 	out := make([]string, len(phraseWords[k]))
 	for i, word := range phraseWords[k] {
-		out[i] = word
-		if word == "{C}" {
-			out[i] = choiceWord(g.table(k, d.Identity), d.Choice)
-		} else if f := identityFields[word]; f.print != nil {
-			out[i] = f.print(d.Identity)
+		var text string
+		if word.placeholder == valuePlaceholder {
+			text = choiceName(g.table(k, d.Identity), d.Choice)
+		} else if word.placeholder != "" {
+			text = identityFields[word.placeholder].print(d.Identity)
 		}
+		out[i] = word.prefix + text + word.suffix
 	}
 	return strings.Join(out, " ")
 }
@@ -110,7 +129,7 @@ func whyInvalid(list []string, word string) string {
 	if len(values) > maxListedValues {
 		values = []string{values[0], values[1], values[2], "…", values[len(values)-1]}
 	}
-	return "expected one of " + strings.Join(values, ", ")
+	return "expected one of " + `"` + strings.Join(values, `", "`) + `"`
 }
 
 // match parses words using the sentence template with index k, and reports whether they match.
@@ -123,29 +142,38 @@ func (g *wording) match(k int, words []string) (choice.Decision, bool) {
 	return d, ok && d.Choice > 0
 }
 
-// matchIdentity is like match, but returns the word for {C} without parsing it, or "" if the template has none.
+// matchIdentity is like match, but returns the text for {C} without parsing it, or "" if the template has none.
 func matchIdentity(k int, words []string) (d choice.Decision, value string, ok bool) {
 	p := &phrases[k]
 	pattern := phraseWords[k]
 	d = choice.Decision{Identity: p.fixed, Choice: 1}
 	d.Kind = p.kind
-	if len(words) != len(pattern) {
+	extra := len(words) - len(pattern) // the number of words by which the value is longer than one
+	if extra < 0 {
 		return d, "", false
 	}
-	for i, word := range pattern {
-		f := identityFields[word]
-		switch {
-		case word == "{C}":
-			value = words[i]
-		case f.parse != nil:
-			if !f.parse(words[i], &d.Identity) {
-				return d, "", false
-			}
-		case word != words[i]:
+	for _, word := range pattern {
+		length := 1
+		if word.placeholder == valuePlaceholder {
+			length += extra
+		}
+		text, hasPrefix := strings.CutPrefix(strings.Join(words[:length], " "), word.prefix)
+		text, hasSuffix := strings.CutSuffix(text, word.suffix)
+		words = words[length:]
+		switch word.placeholder {
+		case "":
+			ok = text == ""
+		case valuePlaceholder:
+			value = text
+			ok = text != ""
+		default:
+			ok = identityFields[word.placeholder].parse(text, &d.Identity)
+		}
+		if !ok || !hasPrefix || !hasSuffix {
 			return d, "", false
 		}
 	}
-	return d, value, true
+	return d, value, len(words) == 0
 }
 
 func (g *wording) table(k int, id choice.Identity) []string {
@@ -161,43 +189,57 @@ func (g *wording) table(k int, id choice.Identity) []string {
 	return list
 }
 
-// choiceWord returns the name of choice c in list, or its number if list is nil. If the name is
-// ambiguous or missing, the number is appended after a colon, as in "500ms:10" or ":64".
-func choiceWord(list []string, c uint32) string {
+const (
+	variantPrefix = " (variant "
+	unnamedPrefix = "choice "
+)
+
+// choiceName returns the name of choice c in list, or its number if list is nil. Choices that share a name
+// are written as "Get", "Get (variant 2)" and so on. A choice beyond the end of list is written as "choice 64".
+func choiceName(list []string, c uint32) string {
 	if list == nil {
 		return strconv.FormatUint(uint64(c), 10)
 	}
 	if uint64(c) >= uint64(len(list)) {
-		return fmt.Sprintf(":%d", c)
+		return fmt.Sprint(unnamedPrefix, c)
 	}
-	word := list[c]
-	for i := range list {
-		if list[i] == word && i != int(c) {
-			return fmt.Sprintf("%s:%d", word, c)
-		}
+	if variant := slices.Index(choicesNamed(list, list[c]), c) + 1; variant > 1 {
+		return fmt.Sprintf("%s%s%d)", list[c], variantPrefix, variant)
 	}
-	return word
+	return list[c]
 }
 
-func readChoice(list []string, word string) (uint32, bool) {
-	if name, number, ok := strings.Cut(word, ":"); ok || list == nil {
-		if !ok {
-			name = ""
-			number = word
+// readChoice is the inverse of choiceName. It accepts a duration in any unit.
+func readChoice(list []string, text string) (c uint32, ok bool) {
+	if digits, unnamed := strings.CutPrefix(text, unnamedPrefix); unnamed || list == nil {
+		ok = number(digits, &c)
+		return c, ok
+	}
+	variant := uint32(1)
+	text, rest, hasVariant := strings.Cut(text, variantPrefix)
+	if hasVariant {
+		digits, closed := strings.CutSuffix(rest, ")")
+		if !closed || !number(digits, &variant) || variant == 0 {
+			return 0, false
 		}
-		c, err := strconv.ParseUint(number, 10, 32)
-		return uint32(c), err == nil && (name == "" || c < uint64(len(list)) && list[c] == name)
 	}
-	if d, err := time.ParseDuration(word); err == nil {
-		word = timeWord(d)
+	if d, err := time.ParseDuration(text); err == nil {
+		text = timeWord(d)
 	}
-	// The default comes last, because a schedule can only list the other choices of the same name.
+	if choices := choicesNamed(list, text); uint64(variant) <= uint64(len(choices)) {
+		return choices[variant-1], true
+	}
+	return 0, !hasVariant && len(list) > 0 && list[0] == text
+}
+
+// choicesNamed returns the choices that have the given name. It omits the default, which a schedule cannot list.
+func choicesNamed(list []string, text string) (choices []uint32) {
 	for c := 1; c < len(list); c++ {
-		if list[c] == word {
-			return uint32(c), true
+		if list[c] == text {
+			choices = append(choices, uint32(c))
 		}
 	}
-	return 0, len(list) > 0 && list[0] == word
+	return choices
 }
 
 // An identityField formats and parses the placeholder for one field of a decision's identity.
@@ -225,8 +267,6 @@ var identityFields = map[string]identityField{ // never iterated, so map order c
 		func(s string, id *choice.Identity) bool { return name(jobWords, s, &id.B) }},
 	"{fault}": {func(id choice.Identity) string { return named(faultNames, int(id.A)) },
 		func(s string, id *choice.Identity) bool { return name(faultNames, s, &id.A) }},
-	"{part}": {func(id choice.Identity) string { return named(cluster.DisasterParts(), int(id.A)) },
-		func(s string, id *choice.Identity) bool { return name(cluster.DisasterParts(), s, &id.A) }},
 	"{class}": {func(id choice.Identity) string { return named(faultNames, int(id.M)) },
 		func(s string, id *choice.Identity) bool { return name(faultNames, s, &id.M) }},
 }
@@ -238,12 +278,31 @@ var faultNames = func() (all []string) {
 	return all
 }()
 
-var jobWords = func() (all []string) {
-	for k := range replica.JobKinds {
-		all = append(all, replica.JobKind(k).String())
+// jobWords names the kinds of jobs. The last entry stands for the disk reads of a starting process.
+var jobWords = []string{
+	replica.JobSync:        "log-sync",
+	replica.JobApply:       "apply",
+	replica.JobRead:        "log-read",
+	replica.JobCheckpoint:  "checkpoint",
+	replica.JobMaintenance: "log-maintenance",
+	replica.JobExport:      "snapshot-export",
+	replica.JobImport:      "snapshot-import",
+	replica.JobScrub:       "disk-scrub",
+	replica.JobArchive:     "log-archiving",
+	replica.JobBackup:      "backup",
+	replica.JobKinds:       "startup",
+}
+
+// describeClass returns the description of the fault class that a sentence names in quotes, or "".
+func describeClass(sentence string) string {
+	_, rest, _ := strings.Cut(sentence, `"`)
+	quoted, _, _ := strings.Cut(rest, `"`)
+	var class config.Fault
+	if !name(faultNames, quoted, &class) {
+		return ""
 	}
-	return append(all, "opening")
-}()
+	return class.Class().Description
+}
 
 func named(list []string, i int) string {
 	if i < len(list) && list[i] != "" {

@@ -88,7 +88,7 @@ func TestClearedFaultOfASeedLeavesEarlierEventsIdentical(t *testing.T) {
 	require.Equal(t, fmt.Sprintf("%016x", sim.Run(7).Hash), before.Editor.Hash)
 	require.Empty(t, before.Editor.Warnings)
 	switches := before.Editor.Switches
-	for _, word := range sampled(" brings ", " stays down ") {
+	for _, word := range sampled(" inject the fault ", " it restarts after ") {
 		k := slices.IndexFunc(switches, func(s page.Switch) bool { return strings.Contains(s.Text, word) })
 		require.GreaterOrEqual(t, k, 0, word)
 		fault := switches[k]
@@ -127,7 +127,7 @@ func TestFaultWithoutEffectIsReported(t *testing.T) {
 	require.Contains(t, data.Editor.Warnings[0], "n2 is down")
 	require.True(t, data.Incomplete)
 
-	data = open(t, simulatorOf(t, "slot 99 brings isolate"), "add=at 2s: kill n1 for 1s", "")
+	data = open(t, simulatorOf(t, `in time slot 99, inject the fault "isolate"`), "add=at 2s: kill n1 for 1s", "")
 	require.True(t, data.Incomplete, "an edit must not excuse a fault that never had an effect")
 }
 
