@@ -23,7 +23,7 @@ func listChecks(cmd *cobra.Command, _ []string) error {
 	out := cmd.OutOrStdout()
 	for _, c := range check.All() {
 		if asJSON(cmd) {
-			if err := printJSON(out, map[string]string{"check": c.ID, "says": c.Summary, "source": "sim/" + c.Source}); err != nil {
+			if err := printJSON(out, map[string]string{"check": c.ID, "summary": c.Summary, "source": "sim/" + c.Source}); err != nil {
 				return err
 			}
 			continue

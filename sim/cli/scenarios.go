@@ -73,7 +73,7 @@ func printScenario(cmd *cobra.Command, sc scenario.Scenario, p scenario.Result, 
 	if asJSON(cmd) {
 		_ = printJSON(out, struct {
 			scenario.Result
-			About string
+			Description string
 		}{p, sc.About})
 		return
 	}

@@ -51,7 +51,7 @@ func TestPageOfAGoodRun(t *testing.T) {
 	for _, a := range tl.Arrows {
 		fates[a.Fate]++
 	}
-	require.Greater(t, fates["heard"], 100)
+	require.Greater(t, fates["received"], 100)
 	require.Positive(t, tl.Healed)
 	require.NotEmpty(t, data.Decisions)
 }

@@ -41,7 +41,7 @@ type sweepResults struct {
 	Inject   string            `json:"inject,omitempty"`
 	Seconds  float64           `json:"seconds"`
 	Seeds    uint64            `json:"seeds"`
-	Focused  uint64            `json:"bare_runs"`
+	Focused  uint64            `json:"focused_runs"`
 	Twice    uint64            `json:"seeds_run_twice"`
 	Virtual  string            `json:"virtual_seconds"`
 	Stats    cluster.Stats     `json:"stats"`
@@ -57,7 +57,7 @@ type sweepResults struct {
 type summary struct {
 	sweepResults
 	Binary      string  `json:"binary,omitempty"` // see binaryHash
-	Extent      string  `json:"extent"`           // see fuzzer.extent
+	Extent      string  `json:"seed_flags"`       // see fuzzer.extent
 	From        uint64  `json:"from"`
 	Shard       string  `json:"shard,omitempty"`
 	Jobs        int     `json:"jobs"`
@@ -193,7 +193,7 @@ func (h *fuzzer) printCounters(out io.Writer, s *summary) {
 	fmt.Fprintf(out, "CPU time of the focused runs: %s\n", h.cost.shares())
 	fmt.Fprintf(out, "median per seed: events=%d elections=%d power_losses=%d\n", s.Median.Events, s.Median.Elections, s.Median.Powers)
 	fmt.Fprintf(out, "updates=%d reads=%d elections=%d process_starts=%d snapshots=%d\n",
-		s.Stats.Updates, s.Stats.Reads, s.Stats.Elections, s.Stats.Lives, s.Stats.Snapshots)
+		s.Stats.Updates, s.Stats.Reads, s.Stats.Elections, s.Stats.ProcessStarts, s.Stats.Snapshots)
 }
 
 func markList(c *cluster.MarkCounts) string {

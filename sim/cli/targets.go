@@ -10,9 +10,9 @@ import (
 
 // targetResults holds the outcome of the coverage targets of a seed sweep.
 type targetResults struct {
-	Misses []string `json:"goals_missed"`
+	Misses []string `json:"targets_missed"`
 	// Skipped describes the targets that were not checked, each with the reason.
-	Skipped []string `json:"goals_skipped"`
+	Skipped []string `json:"targets_skipped"`
 }
 
 func newTargetResults() targetResults { return targetResults{Misses: []string{}, Skipped: []string{}} }

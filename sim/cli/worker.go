@@ -40,8 +40,8 @@ type seedResult struct {
 	Stats     cluster.Stats      `json:"stats"`
 	Faults    config.FaultCounts `json:"faults"`
 	Marks     cluster.MarkCounts `json:"marks"`
-	Virtual   int64              `json:"virtual"` // simulated time in nanoseconds
-	Busy      time.Duration      `json:"busy"`    // CPU time used by the run
+	Virtual   int64              `json:"virtual"`  // simulated time in nanoseconds
+	Busy      time.Duration      `json:"cpu_time"` // CPU time used by the run, in nanoseconds
 
 	Exceptions exception.Uses `json:"exceptions,omitempty"`
 }

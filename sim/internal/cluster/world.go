@@ -92,9 +92,9 @@ type Durations struct {
 
 // Stats holds the counters of a run.
 type Stats struct {
-	Events, Messages, Syncs, Applied, Lives, Reads, LeaseReads, Updates, Unknown, Elections uint64
-	Snapshots                                                                               uint64 // snapshots installed
-	Discards                                                                                uint64 // stores deleted for lack of space
+	Events, Messages, Syncs, Applied, ProcessStarts, Reads, LeaseReads, Updates, Unknown, Elections uint64
+	Snapshots                                                                                       uint64 // snapshots installed
+	Discards                                                                                        uint64 // stores deleted for lack of space
 }
 
 // Add adds the counters of another run to s.
@@ -103,7 +103,7 @@ func (s *Stats) Add(o Stats) {
 	s.Messages += o.Messages
 	s.Syncs += o.Syncs
 	s.Applied += o.Applied
-	s.Lives += o.Lives
+	s.ProcessStarts += o.ProcessStarts
 	s.Reads += o.Reads
 	s.LeaseReads += o.LeaseReads
 	s.Updates += o.Updates
@@ -260,7 +260,7 @@ func (w *World) result() Result {
 	var disks uint64
 	for _, n := range w.Nodes {
 		disks = choice.Mix(disks ^ uint64(n.Disk.Digest()))
-		w.Stats.Lives += uint64(n.Life)
+		w.Stats.ProcessStarts += uint64(n.Life)
 		w.Counts[config.FaultFilled] += uint64(n.Disk.Counters().Full)
 	}
 	w.Coverage.finish()

@@ -25,8 +25,8 @@ type Data struct {
 	Replay    string               `json:"replay"` // command that replays the run
 	Options   string               `json:"options"`
 	Lease     int64                `json:"lease"`
-	Failure   *Failure             `json:"failure"` // nil if the run passed
-	Also      []Failure            `json:"also"`    // later failures, never nil
+	Failure   *Failure             `json:"failure"`       // nil if the run passed
+	Also      []Failure            `json:"laterFailures"` // later failures, never nil
 	Decisions []Decision           `json:"decisions"`
 	Timeline  *timeline.Timeline   `json:"timeline"`
 	Failed    []timeline.Call      `json:"failed"` // calls that cannot be linearized
@@ -50,7 +50,7 @@ type Failure struct {
 	Check       string `json:"check"`
 	At          int64  `json:"at"`
 	Text        string `json:"text"`
-	Explanation string `json:"means"`
+	Explanation string `json:"explanation"`
 }
 
 // Decision describes an injected fault or delay.

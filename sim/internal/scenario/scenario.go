@@ -17,8 +17,8 @@ import (
 type Result struct {
 	Name    string
 	Bug     string // name of an injected bug that the scenario must detect
-	Problem string `json:"Trouble"` // first failure, or "" if the scenario passed
-	Metrics string `json:"Figures"` // space-separated name=value pairs
+	Problem string `json:"Failure"` // first failure, or "" if the scenario passed
+	Metrics string // space-separated name=value pairs
 }
 
 // A Scenario is a scripted test of one situation that a cluster must handle. About is a one-line

@@ -35,11 +35,11 @@ func (t *Timeline) Message(what string, env *core.Envelope) {
 	switch what {
 	case "recv":
 		if k, ok := t.last[key]; ok {
-			t.Arrows[k].Fate = "heard"
+			t.Arrows[k].Fate = "received"
 		}
 		return
 	case "send":
-		a.Fate = "flying"
+		a.Fate = "in flight"
 		t.sent[key] = append(t.sent[key], len(t.Arrows))
 	case "lose":
 		a.Fate = "lost"
@@ -87,5 +87,5 @@ func (t *Timeline) arrive(key string, copied bool) {
 	}
 	t.last[key] = k
 	t.Arrows[k].End = t.w.Now
-	t.Arrows[k].Fate = "unheard"
+	t.Arrows[k].Fate = "undelivered"
 }

@@ -20,7 +20,7 @@ type Timeline struct {
 	Entries []trace.Event `json:"entries"`
 	Arrows  []Arrow       `json:"arrows"`
 	Tracks  []Track       `json:"lanes"`
-	Cuts    []Span        `json:"cuts"`
+	Cuts    []Span        `json:"partitions"`
 	Calls   []Call        `json:"calls"`
 	Chosen  []Choice      `json:"chosen"`
 	// Budget describes which nodes are unavailable and which further failures the cluster can
@@ -57,11 +57,11 @@ type Arrow struct {
 	End  int64  `json:"end"`
 	Kind string `json:"kind"`
 	Text string `json:"text"`
-	// Fate is "heard" (received), "lost", "cut" (the link was down), "unheard" (arrived, but the
-	// destination was down or disconnected) or "flying" (in flight).
-	Fate string `json:"fate"`
+	// Fate is "received", "lost", "cut" (the link was down), "undelivered" (arrived, but the
+	// destination was down or disconnected) or "in flight".
+	Fate string `json:"outcome"`
 
-	Again bool `json:"again"` // true for a duplicate or replayed message
+	Again bool `json:"duplicate"` // true for a duplicate or replayed message
 }
 
 // A Span is a time interval with a description.
@@ -77,12 +77,12 @@ type Span struct {
 // A Track is the timeline of one node.
 type Track struct {
 	Name    string      `json:"name"`
-	Role    string      `json:"role"`  // voter, learner or witness, and the datacentre
-	Lives   []Span      `json:"lives"` // process lifetimes, each labelled with how the process ended
-	Stops   []Span      `json:"stops"`
-	Leases  []Span      `json:"leases"` // periods in which the node held the master lease
-	Disk    []Span      `json:"disk"`   // periods in which the disk was slow or full
-	Pending []Span      `json:"owes"`   // periods in which a client request was pending
+	Role    string      `json:"role"`      // voter, learner or witness, and the datacentre
+	Lives   []Span      `json:"processes"` // process lifetimes, each labelled with how the process ended
+	Stops   []Span      `json:"pauses"`
+	Leases  []Span      `json:"leases"`  // periods in which the node held the master lease
+	Disk    []Span      `json:"disk"`    // periods in which the disk was slow or full
+	Pending []Span      `json:"pending"` // periods in which a client request was pending
 	States  []NodeState `json:"states"`
 }
 
@@ -98,8 +98,8 @@ type NodeState struct {
 	Applied  uint64 `json:"applied"`
 	Last     uint64 `json:"last"`
 	Waiting  string `json:"waiting"`
-	Exempt   string `json:"excused"` // why the node is not required to recover, or ""
-	PPM      int64  `json:"ppm"`     // clock drift in parts per million
+	Exempt   string `json:"exemption"` // why the node is not required to recover, or ""
+	PPM      int64  `json:"ppm"`       // clock drift in parts per million
 	Durable  struct {
 		Promised   string `json:"promised"`
 		Commit     uint64 `json:"commit"`

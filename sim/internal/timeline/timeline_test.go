@@ -74,7 +74,7 @@ func TestTimelineAgreesWithTheRun(t *testing.T) {
 			require.Equal(t, uint64(w.Nodes[n].Ledger.Hard.Commit), last.Durable.Commit)
 			require.Equal(t, w.Nodes[n].Up && w.Nodes[n].Replica != nil, last.Up)
 		}
-		require.LessOrEqual(t, lives, int(r.Stats.Lives), "a start may die inside")
+		require.LessOrEqual(t, lives, int(r.Stats.ProcessStarts), "a start may die inside")
 		for _, a := range tl.Arrows {
 			fates[a.Fate]++
 			if !a.Again {
@@ -86,10 +86,10 @@ func TestTimelineAgreesWithTheRun(t *testing.T) {
 		require.Equal(t, uint64(w.Truth.Log.Prefix), tl.Chosen[len(tl.Chosen)-1].Instance)
 		calls, cuts = calls+len(tl.Calls), cuts+len(tl.Cuts)
 	}
-	for _, fate := range []string{"heard", "lost", "cut", "unheard"} {
+	for _, fate := range []string{"received", "lost", "cut", "undelivered"} {
 		require.Greater(t, fates[fate], 50, fate)
 	}
-	require.Greater(t, fates["heard"], 20*fates["flying"], "arrivals find the message that was sent")
+	require.Greater(t, fates["received"], 20*fates["in flight"], "arrivals find the message that was sent")
 	for _, how := range []string{"power", "crash", "stop"} {
 		require.Positive(t, ends[how], how)
 	}

@@ -8,7 +8,7 @@ type Event struct {
 	Node int      `json:"node"` // node index, or -1 for a cluster-wide event
 	Kind Kind     `json:"kind"`
 	Text string   `json:"text"`
-	Exit ExitKind `json:"ending,omitempty"`
+	Exit ExitKind `json:"exit,omitempty"`
 }
 
 // Kind is the category of an event.
@@ -41,6 +41,6 @@ type ExitKind string
 const (
 	PowerLoss  ExitKind = "power"
 	Crash      ExitKind = "crash"
-	FatalError ExitKind = "gave up"
+	FatalError ExitKind = "fatal error"
 	Stopped    ExitKind = "stop"
 )

@@ -63,7 +63,7 @@ function drawCluster() {
 function fillCard(lane, n, firstInstance) {
   const state = stateAtCursor(lane);
   let role = state?.up ? state.role : "down";
-  if (during(lane.stops)) role = "paused";
+  if (during(lane.pauses)) role = "paused";
 
   const title = element("span", undefined, "title");
   title.append(element("b", lane.name), element("span", role === "asking" ? "pre-vote" : role, "role"));
@@ -106,7 +106,7 @@ function pointOnLink(from, to, fraction, offset) {
 
 // drawLinks draws one line for each direction, because a link can be cut in only one of them.
 function drawLinks(g) {
-  const cutLinks = during(T.cuts)?.links ?? [];
+  const cutLinks = during(T.partitions)?.links ?? [];
   g.lineWidth = 1.5;
   for (const from of cards.keys()) {
     for (const to of cards.keys()) {

@@ -16,9 +16,9 @@ function fillLists(object, ...names) {
 function setData(data) {
   D = data;
   T = data.timeline;
-  fillLists(D, "also", "decisions");
-  fillLists(T, "entries", "arrows", "lanes", "cuts", "calls", "chosen", "budget");
-  for (const lane of T.lanes) fillLists(lane, "lives", "stops", "leases", "disk", "owes", "states");
+  fillLists(D, "laterFailures", "decisions");
+  fillLists(T, "entries", "arrows", "lanes", "partitions", "calls", "chosen", "budget");
+  for (const lane of T.lanes) fillLists(lane, "processes", "pauses", "leases", "disk", "pending", "states");
   for (const call of T.calls) fillLists(call, "nodes", "marks");
 
   // A program can make calls and fail after the last event of the cluster.
@@ -160,15 +160,15 @@ function drawLane(g, lane, n) {
   g.fillStyle = guilty.has(n) ? colour.badwash : n % 2 ? colour.panel : colour.lane;
   g.fillRect(GUTTER, top, width(), laneHeight());
   let last = 0;
-  for (const life of lane.lives) { // hatch the periods in which the node is down
+  for (const life of lane.processes) { // hatch the periods in which the node is down
     hatch(g, last, life.begin, mid(n) - 14, 28, colour.blank);
     last = endOf(life);
   }
-  if (!lane.lives.length || lane.lives[lane.lives.length - 1].end >= 0) hatch(g, last, T.end, mid(n) - 14, 28, colour.blank);
+  if (!lane.processes.length || lane.processes[lane.processes.length - 1].end >= 0) hatch(g, last, T.end, mid(n) - 14, 28, colour.blank);
   if (view.protocol) drawLeasesAndRequests(g, lane, n);
   for (const s of lane.disk) bar(g, s.begin, endOf(s), top + laneHeight() - 12, 5, colour.warn, `disk of n${n} is ${s.text}\n${seconds(s.begin)} to ${seconds(endOf(s))}`);
   drawRoles(g, lane, n);
-  for (const s of lane.stops) {
+  for (const s of lane.pauses) {
     bar(g, s.begin, endOf(s), mid(n) - 7, 14, colour.panel, `n${n} is paused\n${seconds(s.begin)} to ${seconds(endOf(s))}`);
     hatch(g, s.begin, endOf(s), mid(n) - 7, 14, colour.warn);
     const left = Math.max(x(s.begin), GUTTER);
@@ -185,7 +185,7 @@ function drawLeasesAndRequests(g, lane, n) {
     const w = bar(g, s.begin, endOf(s), top + 12, 11, colour.lease, `n${n} holds the master lease\n${seconds(s.begin)} to ${seconds(endOf(s))}`);
     if (w > 60) label(g, "serves reads", x(s.begin) + 5, top + 21.5, colour.panel, Math.min(w, x(endOf(s)) - GUTTER) - 8);
   }
-  for (const s of lane.owes) {
+  for (const s of lane.pending) {
     const late = endOf(s) - s.begin > D.lease;
     bar(g, s.begin, endOf(s), top + laneHeight() - 5, late ? 5 : 2, late ? colour.bad : colour.dim, `n${n} has a pending request: ${s.text}\n${seconds(s.begin)} to ${seconds(endOf(s))}`);
     if (late) label(g, "request pending", x(s.begin) + 4, top + laneHeight() - 8, colour.bad);
@@ -230,7 +230,7 @@ function bothServe(g, n, from, to, tip) {
 
 // drawEnds marks each start and exit of a process, on top of the rest of the lane.
 function drawEnds(g, lane, n) {
-  for (const life of lane.lives) {
+  for (const life of lane.processes) {
     mark(g, x(life.begin), mid(n), "start", colour.lease, `n${n} starts\n${seconds(life.begin)}`);
     if (life.end < 0) continue;
     const how = life.text || "ends";

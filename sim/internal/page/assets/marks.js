@@ -1,9 +1,9 @@
 // This file draws the messages, the rows below the lanes, and the vertical markers.
 
 function arrowEnd(a) {
-  switch (a.fate) {
+  switch (a.outcome) {
     case "lost": case "cut": return null;
-    case "flying": return T.end;
+    case "in flight": return T.end;
     default: return a.end;
   }
 }
@@ -31,9 +31,9 @@ function drawArrow(g, a, crowded, few) {
   if (end === null) { x2 = x1 + 14; y2 = y1 + (mid(a.to) - y1) * .45; } else { x2 = x(end); y2 = mid(a.to); }
   const bad = D.failure && a.sent === D.failure.at && guilty.has(a.from) && /^K[35]$/.test(D.failure.check);
   g.globalAlpha = bad ? 1 : crowded ? .35 : a.kind.startsWith("Heartbeat") ? .7 : .95;
-  g.strokeStyle = g.fillStyle = bad ? colour.bad : a.fate === "lost" ? colour.bad : ink;
+  g.strokeStyle = g.fillStyle = bad ? colour.bad : a.outcome === "lost" ? colour.bad : ink;
   g.lineWidth = bad ? 3 : 1.4;
-  g.setLineDash(a.fate === "lost" || a.fate === "cut" ? [4, 3] : a.fate === "flying" ? [2, 4] : []);
+  g.setLineDash(a.outcome === "lost" || a.outcome === "cut" ? [4, 3] : a.outcome === "in flight" ? [2, 4] : []);
   g.beginPath();
   g.moveTo(x1, y1);
   g.lineTo(x2, y2);
@@ -42,27 +42,27 @@ function drawArrow(g, a, crowded, few) {
   drawHead(g, a, x1, y1, x2, y2);
   if (few && x1 > GUTTER - 40) nameArrow(g, a, x1 + (x2 - x1) * .36 + 4, y1 + (y2 - y1) * .36 + 4);
   g.globalAlpha = 1;
-  const fate = { heard: "arrives", unheard: "arrives but is not received", lost: "is lost", cut: "is dropped because the link is cut", flying: "is still in flight" }[a.fate] || a.fate;
+  const fate = { received: "arrives", undelivered: "arrives but is not received", lost: "is lost", cut: "is dropped because the link is cut", "in flight": "is still in flight" }[a.outcome] || a.outcome;
   hits.push({ seg: [x1, y1, x2, y2], at: a.sent,
-    tip: `n${a.from} → n${a.to}  ${a.again ? "duplicate: " : ""}${a.text}\nsent ${seconds(a.sent)}, ${fate}` + (a.end >= 0 ? ` ${seconds(a.end)} (${((a.end - a.sent) / 1e6).toFixed(3)} ms)` : "") });
+    tip: `n${a.from} → n${a.to}  ${a.duplicate ? "duplicate: " : ""}${a.text}\nsent ${seconds(a.sent)}, ${fate}` + (a.end >= 0 ? ` ${seconds(a.end)} (${((a.end - a.sent) / 1e6).toFixed(3)} ms)` : "") });
 }
 
 function nameArrow(g, a, px, y) {
   g.font = "10.5px system-ui, sans-serif";
-  const text = a.kind + (a.fate === "lost" ? " lost" : a.fate === "cut" ? " cut" : "");
+  const text = a.kind + (a.outcome === "lost" ? " lost" : a.outcome === "cut" ? " cut" : "");
   if (free(px, y, g.measureText(text).width)) g.fillText(text, px, y);
   g.font = "12px system-ui, sans-serif";
 }
 
 function drawHead(g, a, x1, y1, x2, y2) {
-  if (a.fate === "lost" || a.fate === "cut") {
+  if (a.outcome === "lost" || a.outcome === "cut") {
     g.lineWidth = 2;
     g.beginPath();
     g.moveTo(x2 - 4, y2 - 4); g.lineTo(x2 + 4, y2 + 4); g.moveTo(x2 + 4, y2 - 4); g.lineTo(x2 - 4, y2 + 4);
     g.stroke();
     return;
   }
-  if (a.fate === "unheard") {
+  if (a.outcome === "undelivered") {
     g.lineWidth = 1.5;
     g.strokeStyle = colour.bad;
     g.beginPath();
@@ -81,7 +81,7 @@ function drawHead(g, a, x1, y1, x2, y2) {
 // drawRows draws cuts and the chosen prefix.
 function drawRows(g) {
   let y = laneTop(T.lanes.length);
-  for (const c of T.cuts) {
+  for (const c of T.partitions) {
     const w = bar(g, c.begin, endOf(c), y + 3, ROW - 6, colour.badwash, `links cut: ${c.text}\n${seconds(c.begin)} to ${seconds(endOf(c))}`);
     hatch(g, c.begin, endOf(c), y + 3, ROW - 6, colour.badwash);
     if (w) label(g, c.text, x(c.begin) + 4, y + 15, colour.bad, Math.min(w, x(endOf(c)) - GUTTER) - 6);
@@ -191,7 +191,7 @@ function drawDifference(g) {
 
 function drawFailure(g) {
   if (!D.failure) return;
-  for (const f of D.also) through(g, f.at, colour.warn, f.check, 1, [3, 3]);
+  for (const f of D.laterFailures) through(g, f.at, colour.warn, f.check, 1, [3, 3]);
   g.font = "700 13px system-ui, sans-serif";
   through(g, D.failure.at, colour.bad, D.failure.check, 2, []);
   g.font = "12px system-ui, sans-serif";

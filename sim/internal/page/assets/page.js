@@ -31,16 +31,16 @@ function lastBy(list, value, t) {
 function splitFailure(failure) {
   const text = failure.text.trim();
   const end = text.search(D.program ? /\n/ : /\n|; \[/);
-  if (end < 0) return { headline: text || failure.means || "A check failed.", details: "" };
+  if (end < 0) return { headline: text || failure.explanation || "A check failed.", details: "" };
   return { headline: text.slice(0, end), details: text.slice(end).replace(/^(\n|; )/, "") };
 }
 
 function fillFailure() {
   const { headline, details } = splitFailure(D.failure);
-  const later = D.also.map(f => `later ${f.check}, ${seconds(f.at)} s: ${f.text.split("\n")[0]}`);
+  const later = D.laterFailures.map(f => `later ${f.check}, ${seconds(f.at)} s: ${f.text.split("\n")[0]}`);
   $("headline").textContent = headline;
   $("said").textContent = [details, ...later].filter(Boolean).join("\n");
-  $("means").textContent = `Failed at ${seconds(D.failure.at)} s. ${headline === D.failure.means ? "" : D.failure.means}`;
+  $("means").textContent = `Failed at ${seconds(D.failure.at)} s. ${headline === D.failure.explanation ? "" : D.failure.explanation}`;
 }
 
 function fillHeader() {
@@ -111,7 +111,7 @@ const inMemory = [["role", s => s.role], ["ballot", s => s.ballot], ["promised",
 const onDisk = [["promised", s => s.durable.promised], ["commit", s => s.durable.commit], ["last accepted", s => s.durable.last],
   ["checkpoint", s => s.up ? s.durable.checkpoint : ""]];
 const drift = s => s.ppm;
-const exemption = s => s.excused;
+const exemption = s => s.exemption;
 
 // A program's run records only part of the state. recorded holds the accessors that have data.
 const accessors = [...inMemory, ...onDisk].flatMap(row => row.slice(1)).concat(drift, exemption);
@@ -152,10 +152,10 @@ function fillState() {
   table.append(groupRow("environment"));
   extra(table, "serves reads", l => during(l.leases) ? "until " + seconds(goesTo(during(l.leases))) : "no", text => text === "no" ? "down" : "serves");
   if (recorded.has(drift)) extra(table, "clock drift", (l, n) => at[n] && at[n].ppm ? at[n].ppm + " ppm" : "no", () => "");
-  extra(table, "faults", l => (during(l.stops) ? "paused " : "") + (during(l.disk) ? "disk " + during(l.disk).text : "") || "–", () => "");
-  if (recorded.has(exemption)) extra(table, "exempt from recovery", (l, n) => at[n] && at[n].excused || "no", text => text === "no" ? "down" : "memory");
+  extra(table, "faults", l => (during(l.pauses) ? "paused " : "") + (during(l.disk) ? "disk " + during(l.disk).text : "") || "–", () => "");
+  if (recorded.has(exemption)) extra(table, "exempt from recovery", (l, n) => at[n] && at[n].exemption || "no", text => text === "no" ? "down" : "memory");
   wide(table, "budget", during(T.budget), b => b.text.startsWith("fault budget exceeded") ? "wrong" : "");
-  wide(table, "links cut", during(T.cuts), () => "wrong");
+  wide(table, "links cut", during(T.partitions), () => "wrong");
 }
 
 // wide adds a row with a single cell that spans all nodes.

@@ -52,7 +52,7 @@ function findIncidents() {
       if (state.up && state.role !== "master" && wasMaster) add("election", "stepped down as master");
       if (!state.up && before?.up) add("exit", "went down");
     });
-    for (const life of lane.lives.slice(1)) found.push({ at: life.begin, kind: "restart", text: `${lane.name}: restarted` });
+    for (const life of lane.processes.slice(1)) found.push({ at: life.begin, kind: "restart", text: `${lane.name}: restarted` });
   }
   if (D.failure) found.push({ at: D.failure.at, kind: "failure", text: "the test failed" });
   return found.sort((a, b) => a.at - b.at);

@@ -66,7 +66,7 @@ func (r *recorder) received(from, to *node, m core.Message) {
 	if last := len(r.inFlight[key]) - 1; last >= 0 {
 		arrow := &r.Arrows[r.inFlight[key][last]]
 		arrow.End = r.c.Now()
-		arrow.Fate = "heard"
+		arrow.Fate = "received"
 		r.inFlight[key] = r.inFlight[key][:last]
 	}
 }
