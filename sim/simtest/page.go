@@ -27,10 +27,7 @@ func (s *suite) writePage(t *testing.T, r *run) {
 		data.Decisions = append(data.Decisions, page.Decision{At: e.At, Text: e.Text})
 	}
 	if t.Failed() {
-		cause := r.Cause
-		if summary := headline(cause); !strings.HasPrefix(cause, summary) {
-			cause = summary + "\n" + cause
-		}
+		cause := cmp.Or(r.Cause, unknownCause)
 		data.Failure = &page.Failure{Check: "failed", At: r.failedAt(), Text: cause, Explanation: s.name + " failed."}
 	}
 	text, err := page.Render(&data, "")

@@ -79,25 +79,17 @@ func last[T any](all []T, n int) []T {
 	return all[max(len(all)-n, 0):]
 }
 
-// assertionField matches the explanation and the user's message in a failure of package testify, with the
-// lines that continue them.
-var assertionField = regexp.MustCompile(`(?m)^\t(?:Error|Messages): *\t(.*(?:\n\t +\t.+)*)`)
+// unknownCause stands for a message that the program has passed to t.Error, t.Fatal or their variants.
+const unknownCause = "The test failed. See the output of go test."
 
 // headline summarizes the message of a failure in one line.
 func headline(cause string) string {
 	const most = 200
-	text, rest, _ := strings.Cut(cause, "\n")
-	var fields []string
-	for _, match := range slices.Backward(assertionField.FindAllStringSubmatch(rest, -1)) {
-		fields = append(fields, match[1])
-	}
-	if strings.HasSuffix(text, ": ") { // the message starts on the next line
-		text += strings.Join(strings.Fields(cmp.Or(strings.Join(fields, ": "), rest)), " ")
-	}
+	text, _, _ := strings.Cut(cause, "\n")
 	if len(text) > most {
 		return strings.ToValidUTF8(text[:most], "") + "..."
 	}
-	return cmp.Or(text, "The test failed. See the output of go test.")
+	return cmp.Or(text, unknownCause)
 }
 
 // describe prints the events and the calls that preceded the failure.

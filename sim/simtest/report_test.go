@@ -13,8 +13,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/server"
 )
 
-// This test fails if a new version of Go lacks the fields that package host uses to capture the message.
-func TestTheFirstFailureIsTheHeadline(t *testing.T) {
+func TestTheReportRefersToTheMessagesOfTheProgram(t *testing.T) {
 	if os.Getenv(failsVariable) == "" {
 		t.Chdir(t.TempDir())
 	}
@@ -25,11 +24,10 @@ func TestTheFirstFailureIsTheHeadline(t *testing.T) {
 		assert.Equal(t, 1, 2, "my words")
 		t.Error("after")
 	})
-	const want = `report_test.go:\d+: my words: Not equal: expected: 1 actual : 2`
-	assert.Regexp(t, `(?s): before\n.*: after\n.*of virtual time: `+want+"\n", report)
+	assert.Regexp(t, `(?s): before\n.*my words.*: after\n.*of virtual time: `+unknownCause+"\n", report)
 	page, err := os.ReadFile("simtest-" + t.Name() + "-1.html")
 	require.NoError(t, err)
-	assert.Regexp(t, `"text":"`+want+`\\n`, string(page))
+	assert.Contains(t, string(page), `"text":"`+unknownCause)
 }
 
 func TestReportShowsNativeWatches(t *testing.T) {

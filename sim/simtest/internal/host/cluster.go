@@ -100,7 +100,8 @@ type Record struct {
 	Hash      uint64 // hash of the times at which data has arrived and fsyncs have ended
 	Skipped   bool
 
-	// Cause is the message of the first failure, or "" if there is no such message.
+	// Cause is the message of the first failure. It is "" if the program has reported that failure itself,
+	// because package testing does not expose the messages of a test.
 	Cause string
 	// FailedAt is the virtual time of the first failure, or 0 if the test did not fail during the run.
 	FailedAt int64
@@ -270,7 +271,9 @@ func (c *Cluster) logFault(format string, args ...any) {
 
 // fail prints cause and marks the test as failed. It does not require the mutex.
 func (c *Cluster) fail(t *testing.T, cause string) {
-	c.cause.CompareAndSwap(nil, &cause)
+	if !t.Failed() {
+		c.cause.CompareAndSwap(nil, &cause)
+	}
 	fmt.Fprintln(t.Output(), cause)
 	t.Fail()
 }

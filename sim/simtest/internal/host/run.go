@@ -23,7 +23,6 @@ func Run(t *testing.T, opts Options, program func(*testing.T, *Cluster)) (*Clust
 	c := &Cluster{opts: opts, record: Record{Log: history.NewLog(opts.Functions)}}
 	c.abortReason = make(chan string)
 	c.never = make(chan struct{})
-	captureFailure(t, &c.cause)
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)

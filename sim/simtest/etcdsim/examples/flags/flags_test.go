@@ -34,9 +34,10 @@ func TestWrong_IgnoresACompaction(t *testing.T) {
 // requireMissedRevision checks that the report marks a watch for the revision that the cache lacks.
 func requireMissedRevision(t *testing.T, report string) {
 	t.Helper()
-	headline := regexp.MustCompile(`Seed \d+ failed .*: cache \d lacks (\S+) \(revision (\d+)\)`).FindStringSubmatch(report)
-	require.NotNil(t, headline)
-	mark := fmt.Sprintf(`MISSED EVENTS: The client never received revisions? %s\b.*%q`, headline[2], headline[1])
+	messages := regexp.MustCompile(`cache \d lacks (\S+) \(revision (\d+)\)`).FindAllStringSubmatch(report, -1)
+	require.NotEmpty(t, messages)
+	last := messages[len(messages)-1] // the report describes the last run, which is the minimized one
+	mark := fmt.Sprintf(`MISSED EVENTS: The client never received revisions? %s\b.*%q`, last[2], last[1])
 	require.Regexp(t, mark, report)
 }
 
