@@ -95,11 +95,6 @@ func (c *Cluster) CutOff(d time.Duration, client io.Closer) { c.host().CutOff(d,
 // [Cluster.Client] nor etcdsim.Client.
 func (c *Cluster) LoseNextResponse(client io.Closer) { c.host().LoseNextResponse(client) }
 
-// LoseNextAnswer is the former name of [Cluster.LoseNextResponse].
-//
-// Deprecated: Use [Cluster.LoseNextResponse].
-func (c *Cluster) LoseNextAnswer(client io.Closer) { c.LoseNextResponse(client) }
-
 // Setup calls f with the injection of random faults suspended. Call it at the start of a test to
 // store the initial data. Faults that are already active are not ended.
 func (c *Cluster) Setup(f func()) { c.host().Setup(f) }
