@@ -21,7 +21,7 @@ func (n *node) checkBackupFile(file []byte, visible core.Instance, readErr error
 		if strings.Contains(readErr.Error(), "the backup was aborted") || n.Machine.Damage() != nil {
 			return nil
 		}
-		return oracle.Violated("answer-in-time", "%s cannot be read: %v", what, readErr)
+		return oracle.Violated("response-in-time", "%s cannot be read: %v", what, readErr)
 	}
 	store, err := n.openBackupFile(file)
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 )
 
 // This file has the cases for the whole cluster and its clients: one-lease-holder, linearizable,
-// liveness, answer-in-time, deterministic, bounded-resources, eligible-master and no-panic.
+// liveness, response-in-time, deterministic, bounded-resources, eligible-master and no-panic.
 
 var errUnforeseen = errors.New("something that nobody thought of")
 

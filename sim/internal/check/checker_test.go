@@ -58,7 +58,7 @@ func TestRefusalWithoutDiagnosisFails(t *testing.T) {
 	n := inspect(newStage(stage.Options(1)).Nodes[0])
 	n.SetDamaged(true)
 	n.Exemption = cluster.ExemptNeedsRepair
-	fires(t, n.checkFatalError(disk.ErrIO, false), "answer-in-time", "does not name the affected file")
+	fires(t, n.checkFatalError(disk.ErrIO, false), "response-in-time", "does not name the affected file")
 	n.Exemption = cluster.NotExempt
 	fires(t, n.checkFatalError(disk.ErrIO, false), "liveness", "exited unexpectedly")
 }

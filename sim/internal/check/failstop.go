@@ -57,7 +57,7 @@ func (n *node) checkFatalError(err error, lackedFunction bool) *oracle.Violation
 		return oracle.Violated("liveness", "the process of n%d exited unexpectedly: %v", n.Seat, err)
 	}
 	if lacks := missingDiagnosis(err); lacks != "" {
-		return oracle.Violated("answer-in-time", "n%d exited with an error that does not name %s: %v", n.Seat, lacks, err)
+		return oracle.Violated("response-in-time", "n%d exited with an error that does not name %s: %v", n.Seat, lacks, err)
 	}
 	w.Counts[config.FaultRefused]++
 	atOnce := n.storeResultAt == w.Now && n.ResumedAt != w.Now
@@ -78,7 +78,7 @@ func checkStepsDownFirst(seat core.Seat, leads bool, voters int) *oracle.Violati
 func (n *node) checkOwnDisk() {
 	w := n.W
 	if w.Nemesis.Swapped().Has(n.Seat) {
-		w.Fail("answer-in-time", "n%d started on another node's disk, but should have refused it", n.Seat)
+		w.Fail("response-in-time", "n%d started on another node's disk, but should have refused it", n.Seat)
 	}
 }
 

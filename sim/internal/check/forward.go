@@ -20,7 +20,7 @@ const forwardTimeouts = 2
 // serve. In particular, a change of master must not fail such a request.
 func (n *node) checkForwardError(r *cluster.Request, err error) {
 	if errors.Is(err, replica.ErrNotMaster) {
-		n.W.Fail("answer-in-time", "n%d rejected a request that it should have forwarded: %s", n.Seat, r)
+		n.W.Fail("response-in-time", "n%d rejected a request that it should have forwarded: %s", n.Seat, r)
 	}
 	unknown := errors.Is(err, replica.ErrOutcomeUnknown)
 	if !unknown && !errors.Is(err, replica.ErrNoMaster) {
@@ -40,7 +40,7 @@ func (n *node) checkForwardError(r *cluster.Request, err error) {
 // according to the node's clock.
 func checkForwardTimeout(seat core.Seat, waited, diskTimeout time.Duration, err error) *oracle.Violation {
 	if waited < forwardTimeouts*diskTimeout {
-		return oracle.Violated("answer-in-time", "n%d failed a request after %s, before its timeout of %s: %v",
+		return oracle.Violated("response-in-time", "n%d failed a request after %s, before its timeout of %s: %v",
 			seat, waited, forwardTimeouts*diskTimeout, err)
 	}
 	return nil

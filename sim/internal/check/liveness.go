@@ -471,7 +471,7 @@ func (l *liveness) expired(missing, stalled string) {
 		w.FailAndEnd("liveness", "the cluster did not recover within %d lease periods after the last fault: %s",
 			livenessBound, missing)
 	case l.acked && stalled != "":
-		w.FailAndEnd("answer-in-time", "a node that still lags %d lease periods after the last fault should report why: %s",
+		w.FailAndEnd("response-in-time", "a node that still lags %d lease periods after the last fault should report why: %s",
 			livenessBound, stalled)
 	case !w.Exceptions.Waive(exception.OverBudget, w.Budget.Exceeded):
 		w.FailAndEnd("liveness", "some clients are still waiting for a response %d lease periods after the last fault",

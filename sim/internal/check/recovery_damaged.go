@@ -53,7 +53,7 @@ func checkRefusal(n *node, err error) *oracle.Violation {
 		return oracle.Violated("exact-recovery", "after a power loss n%d would refuse to start, although its disk holds all the data needed to recover: %v", n.Seat, err)
 	}
 	if lacks := missingDiagnosis(err); lacks != "" {
-		return oracle.Violated("answer-in-time", "after a power loss n%d would refuse to start with an error that does not name %s: %v", n.Seat, lacks, err)
+		return oracle.Violated("response-in-time", "after a power loss n%d would refuse to start with an error that does not name %s: %v", n.Seat, lacks, err)
 	}
 	return nil
 }

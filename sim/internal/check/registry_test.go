@@ -39,7 +39,7 @@ var cases = map[string][]oracle.Case{ // the cases are independent
 	"connection-order":  orderCases,
 	"checkers-agree":    checkersAgreeCases,
 	"liveness":          slices.Concat(livenessCases, idleCases, transferCases),
-	"answer-in-time":    refusalCases,
+	"response-in-time":  refusalCases,
 	"exactly-once":      submissionCases,
 	"deterministic":     determinismCases,
 	"bounded-resources": boundsCases,

@@ -11,11 +11,11 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/workload"
 )
 
-// This file implements the check answer-in-time.
+// This file implements the check response-in-time.
 
 // responseTimeout is the number of disk timeouts within which a running process must respond to a
 // request, with either a success or an explicit failure, whatever the state of the rest of the
-// cluster. The answer-in-time check enforces it, with a margin for slow clocks.
+// cluster. The response-in-time check enforces it, with a margin for slow clocks.
 //
 // The limit allows one timeout for the request to enter the pipeline or for the master to step down,
 // one while the request is in flight, and one while the master raises its ballot.
@@ -51,12 +51,12 @@ func (n *node) checkOverdue() *oracle.Violation {
 		since := max(r.Taken, n.ResumedAt)
 		if waited := n.W.Now - max(since, n.responses.masterUntil); free && !r.AnyNode && r.Op.Update != nil &&
 			waited > int64(n.Period())*slowestClockPPM(n.W)/choice.Million {
-			return oracle.Violated("answer-in-time", "n%d has not been master for %s but still holds a request that it should have rejected: %s",
+			return oracle.Violated("response-in-time", "n%d has not been master for %s but still holds a request that it should have rejected: %s",
 				n.Seat, time.Duration(waited), r)
 		}
 		limit := responseTimeout * longestDiskTimeout(n.W) * slowestClockPPM(n.W) / choice.Million
 		if waited := n.W.Now - since; waited > limit && !n.W.Exceptions.Waive(exception.BusyQueue, n.awaitsTurn(r, limit)) {
-			return oracle.Violated("answer-in-time", "n%d has not responded to a request for %s, but the limit is %s: %s",
+			return oracle.Violated("response-in-time", "n%d has not responded to a request for %s, but the limit is %s: %s",
 				n.Seat, time.Duration(waited), time.Duration(limit), r)
 		}
 	}
@@ -79,7 +79,7 @@ func (n *node) awaitsTurn(r *cluster.Request, limit int64) bool {
 func (n *node) checkAdminAnswered() *oracle.Violation {
 	for _, r := range n.Waiting {
 		if r.Admin != nil {
-			return oracle.Violated("answer-in-time", "n%d is idle but has not responded to an admin request for %s",
+			return oracle.Violated("response-in-time", "n%d is idle but has not responded to an admin request for %s",
 				n.Seat, time.Duration(n.W.Now-r.Taken))
 		}
 	}
@@ -117,7 +117,7 @@ func (n *node) checkRejectsPromptly(now core.Time) *oracle.Violation {
 	if updates+reads == 0 || updates > n.Replica.Status(now).Queued {
 		return nil // updates that were already proposed may stay undecided for longer
 	}
-	return oracle.Violated("answer-in-time", "n%d is not master but holds %d updates and %d reads that it should reject", n.Seat, updates, reads)
+	return oracle.Violated("response-in-time", "n%d is not master but holds %d updates and %d reads that it should reject", n.Seat, updates, reads)
 }
 
 // slowestClockPPM returns an upper bound on the ratio of simulated time to local time on any node,

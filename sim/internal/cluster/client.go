@@ -480,7 +480,7 @@ func (n *Node) HandleResponse(a *replica.Response) {
 		n.W.Coverage.Hit(MarkStepDown)
 		n.Reply(r, Unknown)
 	case a.Err != nil:
-		n.W.Fail("answer-in-time", "n%d rejected a request with an unexpected error: %v", n.Seat, a.Err)
+		n.W.Fail("response-in-time", "n%d rejected a request with an unexpected error: %v", n.Seat, a.Err)
 	case r.Op.Query != nil && r.Op.Consistency != workload.Consistent:
 		n.finishLocal(r, a.View, a.Instance)
 	case r.Op.Query != nil && r.AnyNode:
@@ -557,7 +557,7 @@ func (n *Node) removeWaiting(r *Request) {
 			return
 		}
 	}
-	n.W.Fail("answer-in-time", "n%d responded to a request that was already completed or never sent: %s", n.Seat, r)
+	n.W.Fail("response-in-time", "n%d responded to a request that was already completed or never sent: %s", n.Seat, r)
 }
 
 // dropRequests fails all waiting requests with an unknown outcome, because the process has died and

@@ -129,7 +129,7 @@ func (p *Conn) HandleResponse(r *Request) {
 	}
 	c := p.Client
 	if p.Sent[0] != r {
-		c.w.Fail("answer-in-time", "n%d responded to %s before %s, which was sent earlier on the same connection", p.Node.Seat, r, p.Sent[0])
+		c.w.Fail("response-in-time", "n%d responded to %s before %s, which was sent earlier on the same connection", p.Node.Seat, r, p.Sent[0])
 		return
 	}
 	if r.closesConn() && r.Outcome == Success {

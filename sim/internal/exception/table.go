@@ -18,7 +18,7 @@ var (
 	})
 	ClockDrift = define(Exception{
 		Name:   "clock-drift",
-		Checks: []string{"client-leases", "log-time", "revised-answers"},
+		Checks: []string{"client-leases", "log-time", "mvcc-responses"},
 		Rule:   "Client leases last for their TTL, timestamps are accurate, and history is kept for its age.",
 		Period: "A run with the option drift.",
 		Reason: "The master measures these durations with its own clock.",
@@ -135,7 +135,7 @@ var (
 	})
 	EarlyCompaction = define(Exception{
 		Name:   "early-compaction",
-		Checks: []string{"revised-answers"},
+		Checks: []string{"mvcc-responses"},
 		Rule:   "The master compacts only history that has reached the configured age. The revision must still exist.",
 		Period: "The rest of the run, once a disk has been full.",
 		Reason: "The master compacts when a voter is short of space, and may learn only much later that this has ended.",
@@ -219,14 +219,14 @@ var (
 	})
 	BusyQueue = define(Exception{
 		Name:   "busy-queue",
-		Checks: []string{"answer-in-time"},
+		Checks: []string{"response-in-time"},
 		Rule:   "An update gets a response within three disk timeouts of its arrival.",
 		Period: "While the master applies other updates, but for no more batches than there can be waiting requests.",
 		Reason: "A master does not refuse updates while its queue advances. A fair queue gives each of them a turn.",
 	})
 	LostResult = define(Exception{
 		Name:   "lost-result",
-		Checks: []string{"answer-in-time"},
+		Checks: []string{"response-in-time"},
 		Rule:   "A node reports an unknown outcome for a forwarded update only after the full timeout.",
 		Period: "Updates during which the node replaces, doubts or reopens its store, or has a disk fault.",
 		Reason: "The node obtains the result by applying the update, which it will no longer do.",

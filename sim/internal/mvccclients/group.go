@@ -188,7 +188,7 @@ func (c *client) update(request mvcc.Request, done func(mvcc.Result)) {
 	c.submit(oracle.WrapMVCC(request), func(r *cluster.Request) {
 		result, err := kvstore.MVCCResultOf(r.Applied)
 		if err != nil {
-			c.report(c.w.Nodes[r.Node], oracle.Violated("revised-answers", "%s failed: %v", revisions.Format(request), err))
+			c.report(c.w.Nodes[r.Node], oracle.Violated("mvcc-responses", "%s failed: %v", revisions.Format(request), err))
 			return
 		}
 		c.Counts.Updates++

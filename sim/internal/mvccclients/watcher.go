@@ -69,7 +69,7 @@ func (w *watcher) receive(r mvcc.Reader, at core.Instance) {
 	fits := mvcc.Budget{Fits: func(bytes int64) bool { return bytes <= max(memory, c.needs) }}
 	batch, err := c.cursor.NextWithin(r, []int{1, 400, maxResponseBytes}[w.Below(3)], fits)
 	if err != nil {
-		w.report(c.node, oracle.Violated("revised-events", "cannot read the events after revision %d: %v", c.cursor.Cursor, err))
+		w.report(c.node, oracle.Violated("mvcc-events", "cannot read the events after revision %d: %v", c.cursor.Cursor, err))
 		return
 	}
 	w.report(c.node, w.checker.CheckBatch(w.progress, batch))

@@ -23,7 +23,7 @@ func watcherOfA(cursor int64) *revisions.WatchChecker {
 	return &revisions.WatchChecker{Watcher: mvcc.Watcher{Span: mvcc.Span{Key: "a"}, Cursor: cursor}}
 }
 
-// Cases of revised-answers.
+// Cases of mvcc-responses.
 var mvccResponseCases = []Case{
 	{Flaw: "two updates of an instance share a revision", Run: func(flawed bool) *Violation {
 		r := twoPuts()
@@ -51,7 +51,7 @@ var mvccResponseCases = []Case{
 	}},
 }
 
-// Cases of revised-events.
+// Cases of mvcc-events.
 var mvccEventCases = []Case{
 	{Flaw: "progress overtakes an event", Run: func(flawed bool) *Violation {
 		return twoPuts().CheckBatch(watcherOfA(1), mvcc.Batch{Events: []mvcc.Event{{Entry: versionOfA(1)}}, Revision: 3, Progress: Pick[int64](flawed, 3, 2)})

@@ -16,8 +16,8 @@ import (
 )
 
 // MVCC applies the chosen values to a reference model of the MVCC store, and implements two checks
-// against that model. The revised-answers check compares the results of requests, including their
-// revisions. The revised-events check compares watch events. The first check
+// against that model. The mvcc-responses check compares the results of requests, including their
+// revisions. The mvcc-events check compares watch events. The first check
 // also compares the decisions to deny a request.
 type MVCC struct {
 	// CompactedByMaster is the highest revision at which a master has compacted of its own accord.
@@ -165,7 +165,7 @@ func (r *MVCC) CheckUpdateAs(i core.Instance, user string, request mvcc.Request,
 		others = append(others, describeMVCCOutcome(step.result, step.denied))
 	}
 	required := cmp.Or(strings.Join(others, " or "), "nothing, because that instance does not execute the request")
-	return Violated("revised-answers", "%s by %s returned %s at instance %d, but the model returned %s",
+	return Violated("mvcc-responses", "%s by %s returned %s at instance %d, but the model returned %s",
 		revisions.Format(request), user, describeMVCCOutcome(got, denied), i, required)
 }
 
@@ -181,7 +181,7 @@ func describeMVCCOutcome(result mvcc.Result, denied bool) string {
 func (r *MVCC) CheckKeepAlive(i core.Instance, user string, id int64, allowed bool) *Violation {
 	instance := r.at(i)
 	if want := instance.after.AllowsKeepAlive(r.caller(i, &instance.users, user), id); allowed != want {
-		return Violated("revised-answers", "the permission of %s to keep lease %d alive is %t after instance %d, but %t in the model", user, id, allowed, i, want)
+		return Violated("mvcc-responses", "the permission of %s to keep lease %d alive is %t after instance %d, but %t in the model", user, id, allowed, i, want)
 	}
 	return nil
 }
@@ -195,7 +195,7 @@ func (r *MVCC) CheckQuery(i core.Instance, request mvcc.Request, got mvcc.Result
 		want = r.After(i).Apply(request)
 	}
 	if !revisions.Agree(got, want) {
-		return Violated("revised-answers", "%s returned %s after instance %d, but the model returned %s",
+		return Violated("mvcc-responses", "%s returned %s after instance %d, but the model returned %s",
 			revisions.Format(request), nonZeroFields(got), i, nonZeroFields(want))
 	}
 	return nil
@@ -210,7 +210,7 @@ func (r *MVCC) CheckQueryAs(i core.Instance, user string, request mvcc.Request, 
 	}
 	result, err := mvcc.DecodeResult(got.Value)
 	if !allowed || got.Code != command.CodeOK || err != nil {
-		return Violated("revised-answers", "%s by %s returned %v after instance %d, and its permission is %t in the model",
+		return Violated("mvcc-responses", "%s by %s returned %v after instance %d, and its permission is %t in the model",
 			revisions.Format(request), user, got, i, allowed)
 	}
 	return r.CheckQuery(i, request, result)
@@ -226,7 +226,7 @@ func (r *MVCC) CheckOwners(i core.Instance, user string, got []command.LeaseOwne
 		}
 	}
 	if want := len(r.After(i).LeasesOf(user)); listed != want {
-		return Violated("revised-answers", "%s owns %d leases after instance %d, but %d in the model", user, listed, i, want)
+		return Violated("mvcc-responses", "%s owns %d leases after instance %d, but %d in the model", user, listed, i, want)
 	}
 	return nil
 }
@@ -235,7 +235,7 @@ func (r *MVCC) CheckOwners(i core.Instance, user string, got []command.LeaseOwne
 // position.
 func (r *MVCC) CheckBatch(told *revisions.WatchChecker, b mvcc.Batch) *Violation {
 	if err := told.CheckBatch(r.Newest(), b); err != nil {
-		return Violated("revised-events", "a watcher of %q %v", told.Watcher.Span, err)
+		return Violated("mvcc-events", "a watcher of %q %v", told.Watcher.Span, err)
 	}
 	return nil
 }
@@ -245,12 +245,12 @@ func (r *MVCC) CheckBatch(told *revisions.WatchChecker, b mvcc.Batch) *Violation
 func (r *MVCC) CheckIdle(i core.Instance, told revisions.WatchChecker) *Violation {
 	now := r.at(i).after.Revision()
 	if cursor := told.Watcher.Cursor; cursor < now && r.CheckBatch(&told, mvcc.Batch{Revision: now, Progress: now}) != nil {
-		return Violated("revised-events", "a watcher of %q was not notified of events after revision %d (current revision %d)", told.Watcher.Span, cursor, now)
+		return Violated("mvcc-events", "a watcher of %q was not notified of events after revision %d (current revision %d)", told.Watcher.Span, cursor, now)
 	}
 	return nil
 }
 
-// HistoryAges implements the part of the revised-answers check that protects recent history. Unless a
+// HistoryAges implements the part of the mvcc-responses check that protects recent history. Unless a
 // limit on its size applies, the master may compact only at a revision that has reached a certain age.
 type HistoryAges struct {
 	Exceptions exception.Uses
@@ -278,12 +278,12 @@ func (h *HistoryAges) Observe(now, revision, compacted int64, age time.Duration)
 	h.compacted = compacted
 	k := slices.IndexFunc(h.revisions, func(r revisionTime) bool { return r.revision >= compacted })
 	if k < 0 {
-		return Violated("revised-answers", "the master compacted at revision %d, which does not exist", compacted)
+		return Violated("mvcc-responses", "the master compacted at revision %d, which does not exist", compacted)
 	}
 	early := time.Duration(now-h.revisions[k].chosenAt) < age-age/50 // the master's clock may be 2% fast
 	if early && !h.Exceptions.Waive(exception.EarlyCompaction, h.WasFull) &&
 		!h.Exceptions.Waive(exception.ClockDrift, h.Drifting) {
-		return Violated("revised-answers", "the master compacted at revision %d, which is not %s old", compacted, age)
+		return Violated("mvcc-responses", "the master compacted at revision %d, which is not %s old", compacted, age)
 	}
 	return nil
 }
