@@ -74,11 +74,11 @@ var phrases = []phrase{
 	{kind: choice.DecideLeaseReplay, text: "deliver the {M} extra copy of " + theMessage + " after {C}",
 		choice: from1(leaseTimes(choice.ReplayDelays))},
 	{kind: choice.DecideStaleResponse,
-		text:   theMessage + " is followed after {C} by a copy of an old {response} response",
+		text:   theMessage + " is followed after {C} by a replay of an old {response} message to its sender",
 		choice: from1(leaseTimes(choice.StaleResponseDelays))},
 	{kind: choice.DecideInheritedResponse,
-		text: theMessage + " is followed after {C} by a copy of a {response} response from before the " +
-			"sender restarted", choice: from1(leaseTimes(choice.StaleResponseDelays))},
+		text: theMessage + " is followed after {C} by a replay of a {response} message " +
+			"to an earlier process of its sender", choice: from1(leaseTimes(choice.StaleResponseDelays))},
 	{kind: choice.DecideReset, text: "reset the connection after " + theMessage + ", which {C}",
 		choice: words("", "both nodes detect", "only the sender detects", "only the receiver detects",
 			"neither node detects")},

@@ -62,7 +62,7 @@ func TestShrinkReducesARollbackOfAMajorityToARestart(t *testing.T) {
 	s, err := Shrink(rec, Budget{})
 	require.NoError(t, err)
 	require.Len(t, s.Decisions, 1)
-	require.Contains(t, s.Faults()[0].Text, "brings restart (")
+	require.Contains(t, s.Faults()[0].Text, `inject the fault "restart" (`)
 	require.Contains(t, s.Message, "is 0s, but must be at least 1.04s")
 	require.NotContains(t, s.Replay().Failure.Text, "quarantine-skipped")
 }
