@@ -114,6 +114,7 @@
 //
 //	entry.go, arena.go              the record for one key, and the memory for keys and values
 //	memtable.go, mutable.go         memtables, and the one that updates write to
+//	prefixmap.go                    the prefix tombstones of a memtable
 //	base.go                         the immutable memtable over the tree
 //	rangesums.go                    sums over key ranges
 //	view.go, query.go               immutable views, and the queries on them

@@ -44,17 +44,17 @@ func Mend(space Space) (orphans []string, err error) {
 	n := &s.counters
 	n.Keys = 0
 	n.Leases = 0
-	leases := map[int64]*Lease{}
-	owned := map[string]int64{}
+	s.leases = map[int64]*Lease{}
+	s.owned = map[string]int64{}
 	s.eachLease(func(l Lease) bool {
 		l.Keys = 0
 		l.Bytes = 0
-		leases[l.ID] = &l
+		s.leases[l.ID] = &l
 		n.Leases++
 		n.Grants = max(n.Grants, l.Serial)
 		s.tick(l.GrantedAt)
 		if l.Owner != "" {
-			owned[l.Owner]++
+			s.owned[l.Owner]++
 		}
 		return true
 	})
@@ -62,7 +62,7 @@ func Mend(space Space) (orphans []string, err error) {
 	s.ascend(currentPrefix, prefixEnd(currentPrefix), func(mapKey string, stored []byte) bool {
 		e := s.parse(mapKey[len(currentPrefix):], stored)
 		n.Revision = max(n.Revision, e.ModRevision)
-		l, leased := leases[e.Lease]
+		l, leased := s.leases[e.Lease]
 		switch {
 		case leased:
 			l.Keys++
@@ -93,8 +93,6 @@ func Mend(space Space) (orphans []string, err error) {
 		space.Set(key, []byte{})
 	}
 	space.DeletePrefix(ownerPrefix)
-	s.leases = leases
-	s.owned = owned
 	s.writeLeases(space)
 	s.dropHistory(space)
 	s.writeCounters(space)

@@ -94,9 +94,9 @@ func (e *Explorer) PathText(injectedBug string) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# Counterexample from arakoon-sim explore. Messages may arrive in any order and more than once.\nbounds %v\n", e.bounds)
 	if injectedBug != "" {
-		fmt.Fprintf(&b, "plant %s\n", injectedBug)
+		fmt.Fprintf(&b, "inject %s\n", injectedBug)
 	}
-	fmt.Fprintf(&b, "check %s\nsaid %s\n", e.found.Check, strings.ReplaceAll(e.found.Text, "\n", "\n# "))
+	fmt.Fprintf(&b, "check %s\nfailure %s\n", e.found.Check, strings.ReplaceAll(e.found.Text, "\n", "\n# "))
 	for n, line := range e.Path() {
 		fmt.Fprintf(&b, "%3d. %s\n", n+1, line)
 	}
@@ -118,10 +118,10 @@ func ReadPath(text string) (PathFile, error) {
 		word, rest, _ := strings.Cut(strings.TrimSpace(line), " ")
 		var err error
 		switch {
-		case word == "" || word[0] == '#' || word == "check" || word == "said":
+		case word == "" || word[0] == '#' || word == "check" || word == "failure":
 		case word == "bounds":
 			f.Bounds, err = ParseBounds(f.Bounds, rest)
-		case word == "plant":
+		case word == "inject":
 			f.InjectedBug = rest
 		case strings.HasSuffix(word, "."):
 			f.Steps = append(f.Steps, rest)

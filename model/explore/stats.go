@@ -12,7 +12,7 @@ type Stats struct {
 	Machines      int    `json:"machines"`        // distinct node states
 	Messages      int    `json:"messages"`        // distinct messages
 	Steps         int    `json:"steps"`           // distinct transitions of single nodes that had an effect
-	AfterBoundary uint64 `json:"behind_boundary"` // global states in which the new voters have chosen an entry
+	AfterBoundary uint64 `json:"after_boundary"` // global states in which the new voters have chosen an entry
 	Memory        uint64 `json:"memory_bytes"`
 	Audited       int    `json:"audited"` // global states stored in full to detect hash collisions
 }

@@ -104,6 +104,7 @@ func optionsOf(c *Settings, n *NodeSettings) []Option {
 		{Section: SectionGlobal, Key: "cluster_id", Type: TypeString, Default: "required",
 			Description: "Name of the cluster. Clients and peers that use a different name are refused."},
 		{Section: SectionGlobal, Key: "cluster_incarnation", Type: TypeString, Extension: true,
+			field: &c.ClusterIncarnation, forClients: true,
 			Description: "Unique ID of the cluster, as printed by `arakoon status`. A node with this option joins " +
 				"only that cluster, or one that was recovered from it, and never bootstraps a new one, so unmounted " +
 				"disks cannot be mistaken for an empty database."},
@@ -114,6 +115,7 @@ func optionsOf(c *Settings, n *NodeSettings) []Option {
 				"--new-cluster` creates and the bootstrap removes, or after `arakoon cluster bootstrap`. `arakoon " +
 				"init` sets it."},
 		{Section: SectionGlobal, Key: "initial_admin", Type: TypeString, Extension: true,
+			field: &c.InitialAdmin,
 			Description: "User that the master adds, with the admin role on all keys, if the cluster has no users. " +
 				"Until then the nodes execute no requests, so nobody else can claim a new cluster. Requires " +
 				"`tls_service_validate_peer`. It has no effect on a cluster that has users. Must be the same on " +

@@ -69,12 +69,11 @@ func (l *loader) global() (*Config, *Section) {
 	if cfg.ClusterID == "" {
 		l.fail(global.Line, ExitConfig, "config has no cluster_id", "add cluster_id = … to section [global]")
 	}
-	cfg.ClusterIncarnation = l.string(global, "cluster_incarnation")
+	l.readFields(SectionGlobal, global, &cfg.Settings, new(NodeSettings))
 	if cfg.ClusterIncarnation != "" && !incarnation.MatchString(cfg.ClusterIncarnation) {
 		l.fail(l.line(global, "cluster_incarnation"), ExitConfig, fmt.Sprintf("cluster_incarnation = %s: must be 8 lower-case hexadecimal digits", cfg.ClusterIncarnation),
 			"copy the line that arakoon status prints, or remove this line until the cluster has been bootstrapped")
 	}
-	l.readFields(SectionGlobal, global, &cfg.Settings, new(NodeSettings))
 	cfg.ClientHosts = l.clientHosts(global)
 	names := l.list(global, "cluster")
 	if len(names) == 0 {

@@ -64,9 +64,8 @@ func (l *loader) tls(cfg *Config, global *Section) {
 	l.checkTLS(cfg, global)
 }
 
-// initialAdmin reads the option initial_admin. The TLS options must have been read.
+// initialAdmin validates the option initial_admin. The TLS options must have been read.
 func (l *loader) initialAdmin(cfg *Config, global *Section) {
-	cfg.InitialAdmin = l.string(global, "initial_admin")
 	line := l.line(global, "initial_admin")
 	switch name := cfg.InitialAdmin; {
 	case name == "":

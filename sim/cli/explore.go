@@ -158,7 +158,7 @@ func perSecond(n uint64, d time.Duration) float64 { return float64(n) / max(d.Se
 // line returns the one-line summary of the search.
 func (w *exploreResult) line() string {
 	f := w.e.Stats()
-	return fmt.Sprintf("explore bounds=%s complete=%v distinct=%d transitions=%d depth=%d behind_boundary=%d machines=%d memory_mib=%d seconds=%.1f states_per_s=%.0f states_per_cpu_s=%.0f",
+	return fmt.Sprintf("explore bounds=%s complete=%v distinct=%d transitions=%d depth=%d after_boundary=%d machines=%d memory_mib=%d seconds=%.1f states_per_s=%.0f states_per_cpu_s=%.0f",
 		f.Bounds, w.e.Exhausted(), f.Distinct, f.Transitions, f.Depth, f.AfterBoundary, f.Machines, f.Memory>>20, w.took.Seconds(), perSecond(f.Distinct, w.took), perSecond(f.Distinct, w.cpu))
 }
 

@@ -19,7 +19,7 @@ func traceCommand() *cobra.Command {
 		Use:   "trace --seed N",
 		Short: "Write a run as steps of the TLA+ spec",
 		Long: `Runs a seed with options that keep the run short, and writes the spec actions that the
-nodes took in execution order, one JSON object per line. tla/README.md describes the
+nodes took in execution order, one JSON object per line. tla/DESIGN.md describes the
 fields, and tla/TLogCoreTrace.tla validates the trace.`,
 		Example: `  arakoon-sim trace --seed 42 --out run.ndjson`,
 		Args:    cobra.NoArgs,

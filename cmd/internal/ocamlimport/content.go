@@ -31,7 +31,7 @@ type Content struct {
 	SHA256 string
 
 	options    Options
-	state      *scratch
+	state      orderedMap
 	tx         transaction
 	newestFile string
 	// mayApplyTwice is true if the replay may have repeated a non-idempotent update. This can
@@ -54,7 +54,7 @@ func (c *Content) Entries(ctx context.Context, visit func(key string, value []by
 			return err
 		}
 	}
-	return c.state.err
+	return c.state.failure()
 }
 
 // sum computes the counts and digests of the content. It returns an error if an entry exceeds the

@@ -21,7 +21,7 @@ import (
 // In both implementations, DeletePrefix and AssertRange do not see earlier writes of the same
 // sequence.
 type transaction struct {
-	state     *scratch
+	state     orderedMap
 	functions command.Functions
 	cache     map[string]command.Option
 	wrote     bool // set if an update may have modified keys

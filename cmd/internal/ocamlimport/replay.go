@@ -66,7 +66,7 @@ func (c *Content) readStore(ctx context.Context) (err error) {
 		c.state.put(string(key), command.Some(value))
 		c.StoreKeys++
 		c.options.Progress.report(c.StoreKeys, "read %d keys of the store", c.StoreKeys)
-		return cmp.Or(c.state.err, ctx.Err())
+		return cmp.Or(c.state.failure(), ctx.Err())
 	}
 	switch path := c.options.Store; path {
 	case "":
@@ -146,12 +146,12 @@ func (c *Content) apply(e *ocaml.Entry) error {
 		case errors.Is(err, errFailed):
 			c.Failed++
 		case err != nil:
-			return cmp.Or(c.state.err, fmt.Errorf("%v: cannot replay instance %d: %w. Next: link the original user function (docs/guides/user-functions.md), pass a newer store with --store, or %s",
+			return cmp.Or(c.state.failure(), fmt.Errorf("%v: cannot replay instance %d: %w. Next: link the original user function (docs/guides/user-functions.md), pass a newer store with --store, or %s",
 				e.Position, e.Instance, err, salvageAdvice(e.Instance-1)))
 		}
 	}
 	c.options.Progress.report(e.Instance+1, "replayed instance %d in %s", e.Instance, e.File)
-	return c.state.err
+	return c.state.failure()
 }
 
 // isRepeatable reports whether the effect of an update is independent of the stored data, so that

@@ -22,6 +22,17 @@ const (
 	bytesPerChange = 96 // overhead of a buffered change, in addition to its key and value
 )
 
+// orderedMap is implemented by *scratch. It keeps the importers of this package from compiling the B-trees of
+// that type (see kvstore/internal/sorted).
+type orderedMap interface {
+	get(key string) command.Option
+	put(key string, value command.Option)
+	deletePrefix(prefix string)
+	ascend(first string) iter.Seq2[string, []byte]
+	failure() error
+	close()
+}
+
 // scratch is an ordered map that can grow larger than memory. Recent changes are buffered in memory
 // on top of a B+tree in a temporary file. After an I/O error, err is set and reads behave as if the
 // file were empty.
@@ -55,6 +66,9 @@ func newScratch(limit int) (*scratch, error) {
 	}
 	return &scratch{file: file, root: file.Root(), limit: limit}, nil
 }
+
+// failure returns the first I/O error, or nil.
+func (s *scratch) failure() error { return s.err }
 
 func scratchError(err error) error {
 	if err == nil {
