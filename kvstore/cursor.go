@@ -270,7 +270,7 @@ func (c *cursor) hidden(input int) (prefix string, hidden bool) {
 		} else {
 			key = string(c.tree.key)
 		}
-		prefix, hidden = l.covering(key)
+		prefix, hidden = l.cleared.covering(key)
 		if hidden {
 			return prefix, true
 		}

@@ -55,14 +55,8 @@ func (m *memtable) clone() memtable {
 
 // covers reports whether a prefix tombstone hides key in the underlying state.
 func (m *memtable) covers(key string) bool {
-	_, ok := m.covering(key)
+	_, ok := m.cleared.covering(key)
 	return ok
-}
-
-// covering returns the prefix of the prefix tombstone that covers key, if there is one.
-func (m *memtable) covering(key string) (prefix string, ok bool) {
-	prefix, ok = m.cleared.floor(key)
-	return prefix, ok && strings.HasPrefix(key, prefix)
 }
 
 // adjustCounts updates the memtable's counters for an entry that was added (by = 1) or removed (by

@@ -218,7 +218,7 @@ func TestDropPrefix_RemovesFewAndManyKeys(t *testing.T) {
 		n := l.countCleared("b1")
 		dropPrefix(&l.cleared, "b1", n)
 		for k := range want { // any order
-			if _, ok := l.cleared.tree.Get(k); ok == strings.HasPrefix(k, "b1") {
+			if _, ok := l.cleared.Get(k); ok == strings.HasPrefix(k, "b1") {
 				t.Fatalf("seed %d: %q", seed, k)
 			}
 		}

@@ -259,7 +259,7 @@ func (r *mapReader) countInTree(from, to string) int {
 // MVCC store have no unresolved entries.
 func countOver(m *memtable, from, to string, countBelow func(from, to string) int) int {
 	n := countBelow(from, to)
-	first, covered := m.covering(from)
+	first, covered := m.cleared.covering(from)
 	if !covered {
 		first = from
 	}

@@ -1,6 +1,8 @@
 package kvstore
 
 import (
+	"strings"
+
 	"github.com/tidwall/btree"
 
 	"github.com/openvstorage/arakoon-go/kvstore/internal/sorted"
@@ -19,35 +21,33 @@ type prefixTombstone struct {
 // prefixMap holds the prefix tombstones of a memtable, sorted by prefix. The zero value is empty. Most
 // memtables have no such tombstone, so the B-tree is created only for the first one.
 type prefixMap struct {
-	tree sorted.Map[string, prefixTombstone] // a *prefixTree, or nil
+	// Map is a *prefixTree, or nil. The methods that prefixMap does not override require that it is not empty.
+	sorted.Map[string, prefixTombstone]
 }
 
 type prefixTree = btree.Map[string, prefixTombstone]
 
 // Len implements sortedMap.
 func (m *prefixMap) Len() int {
-	if m.tree == nil {
+	if m.Map == nil {
 		return 0
 	}
-	return m.tree.Len()
+	return m.Map.Len()
 }
-
-// GetAt implements sortedMap. The index must be less than Len.
-func (m *prefixMap) GetAt(index int) (string, prefixTombstone, bool) { return m.tree.GetAt(index) }
 
 // Ascend implements sortedMap.
 func (m *prefixMap) Ascend(from string, fn func(string, prefixTombstone) bool) {
-	if m.tree != nil {
-		m.tree.(*prefixTree).Ascend(from, fn) // a call through the interface would move fn to the heap
+	if m.Map != nil {
+		m.Map.(*prefixTree).Ascend(from, fn) // a call through the interface would move fn to the heap
 	}
 }
 
-// floor returns the greatest prefix that is less than or equal to key, if there is one.
-func (m *prefixMap) floor(key string) (prefix string, found bool) {
-	if m.tree != nil {
-		m.tree.(*prefixTree).Descend(key, func(p string, _ prefixTombstone) bool {
+// covering returns the prefix of the tombstone that covers key, if there is one.
+func (m *prefixMap) covering(key string) (prefix string, found bool) {
+	if m.Map != nil {
+		m.Map.(*prefixTree).Descend(key, func(p string, _ prefixTombstone) bool {
 			prefix = p
-			found = true
+			found = strings.HasPrefix(key, p)
 			return false
 		})
 	}
@@ -56,10 +56,10 @@ func (m *prefixMap) floor(key string) (prefix string, found bool) {
 
 // Set adds or replaces the tombstone for a prefix.
 func (m *prefixMap) Set(prefix string, t prefixTombstone) {
-	if m.tree == nil {
-		m.tree = btree.NewMap[string, prefixTombstone](clearedDegree)
+	if m.Map == nil {
+		m.Map = btree.NewMap[string, prefixTombstone](clearedDegree)
 	}
-	m.tree.Set(prefix, t)
+	m.Map.Set(prefix, t)
 }
 
 // clone returns a copy-on-write copy of m in constant time.
@@ -67,7 +67,7 @@ func (m *prefixMap) clone() prefixMap {
 	if m.Len() == 0 {
 		return prefixMap{}
 	}
-	return prefixMap{m.tree.(*prefixTree).Copy()}
+	return prefixMap{m.Map.(*prefixTree).Copy()}
 }
 
 // dropPrefix removes the n keys with the given prefix from m. A few keys are deleted one by one.
@@ -78,7 +78,7 @@ func dropPrefix(m *prefixMap, prefix string, n int) {
 		keys := make([]string, 0, n)
 		ascendPrefix(m, prefix, func(key string, _ prefixTombstone) { keys = append(keys, key) })
 		for _, key := range keys {
-			m.tree.Delete(key)
+			m.Delete(key)
 		}
 		return
 	}
@@ -91,5 +91,5 @@ func dropPrefix(m *prefixMap, prefix string, n int) {
 	if end, some := prefixEnd(prefix); some {
 		m.Ascend(end, load)
 	}
-	m.tree = rest
+	m.Map = rest
 }

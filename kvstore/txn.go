@@ -254,7 +254,7 @@ func (t *txn) removed(key string) (end tree.Bound, removed bool) {
 	if removed {
 		return end, true
 	}
-	prefix, removed := t.writeSet.covering(key)
+	prefix, removed := t.writeSet.cleared.covering(key)
 	if removed {
 		end.Key, end.Some = prefixEnd(prefix)
 	}

@@ -6,8 +6,8 @@ package memtree
 //
 // Map is not generic, because every package that uses a store would compile it again (see package sorted).
 type Map struct {
-	root  *node // nil if the map is empty
-	owner *owner   // copy-on-write token, or nil if there has been no write since the last Clone
+	root  *node  // nil if the map is empty
+	owner *owner // copy-on-write token, or nil if there has been no write since the last Clone
 }
 
 // Clone returns an independent copy of m in constant time.
