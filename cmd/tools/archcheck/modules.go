@@ -53,6 +53,7 @@ var thirdParty = []struct{ dir, module, reason string }{
 	{"cmd", "golang.org/x/sync/errgroup", "limiting the number of concurrent jobs"},
 	{"cmd/internal/ocaml", "github.com/klauspost/compress", "OCaml Arakoon compresses its log archives with Snappy"},
 	{"cmd/internal/ocaml/ocamltest", "github.com/dsnet/compress", "the standard library can read bzip2 but cannot write it"},
+	{"cmd/internal/changelist", "github.com/tidwall/btree", "sorting the keys that an undo restores"},
 	{"cmd/internal/ocamlimport", "github.com/tidwall/btree", "sorting changes before they are written to the scratch file"},
 	{releaseTools, "github.com/google/go-containerregistry", "building the container image, in a separate module"},
 }
