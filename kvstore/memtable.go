@@ -5,6 +5,7 @@ import "strings"
 // sortedMap is the read-only interface shared by entryMap and prefixMap.
 type sortedMap[V any] interface {
 	Len() int
+	// GetAt requires that the map is not empty.
 	GetAt(index int) (key string, value V, found bool)
 	Ascend(from string, fn func(key string, value V) bool)
 }

@@ -67,7 +67,7 @@ type Claim struct {
 	class    Class
 	standing standing // that of conn when the claim last began to wait or grew
 	pool     poolID
-	size     int64          // the amount held, or the amount wanted while entry is set
+	size     int64  // the amount held, or the amount wanted while entry is set
 	entry    *Entry // non-nil while the claim waits
 
 	transferring  bool
@@ -354,9 +354,9 @@ func (c *Controller) dispatch(p *pool) {
 func (c *Controller) serve(queue, p *pool) bool {
 	for queue.waiting.Len() > 0 {
 		e := queue.waiting.Next(func(value any) Skip {
-claim := value.(*Claim)
-return p.overShare(claim.conn, claim.size)
-})
+			claim := value.(*Claim)
+			return p.overShare(claim.conn, claim.size)
+		})
 		if e == nil {
 			break
 		}

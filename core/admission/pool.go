@@ -94,7 +94,7 @@ type pool struct {
 	capacity int64
 	held     int64            // never above capacity
 	heldBy   [standings]int64 // the parts of held
-	waiting  Queue // of *Claim
+	waiting  Queue            // of *Claim
 	// blocked is true if the claim whose turn it is does not fit. No other claim may then be granted
 	// or grow, or a large claim could wait forever.
 	blocked bool

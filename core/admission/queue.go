@@ -78,7 +78,7 @@ type flow struct {
 	active   flowHeap
 	children map[flowKey]*flow
 	known    []*flow // the values of children, in order of creation
-	sweepAt  int        // length of known at which idle children are dropped
+	sweepAt  int     // length of known at which idle children are dropped
 
 	head, tail *Entry // used only by connections
 }

@@ -5,13 +5,13 @@ import "fmt"
 // Stats reports the progress of a search.
 type Stats struct {
 	Bounds        string `json:"bounds"`
-	Distinct      uint64 `json:"distinct"`        // distinct global states
-	Transitions   uint64 `json:"transitions"`     // transitions executed, including those to visited states
-	Depth         int    `json:"depth"`           // distance from the initial state, in steps
-	Waiting       int    `json:"waiting"`         // global states not yet expanded
-	Machines      int    `json:"machines"`        // distinct node states
-	Messages      int    `json:"messages"`        // distinct messages
-	Steps         int    `json:"steps"`           // distinct transitions of single nodes that had an effect
+	Distinct      uint64 `json:"distinct"`       // distinct global states
+	Transitions   uint64 `json:"transitions"`    // transitions executed, including those to visited states
+	Depth         int    `json:"depth"`          // distance from the initial state, in steps
+	Waiting       int    `json:"waiting"`        // global states not yet expanded
+	Machines      int    `json:"machines"`       // distinct node states
+	Messages      int    `json:"messages"`       // distinct messages
+	Steps         int    `json:"steps"`          // distinct transitions of single nodes that had an effect
 	AfterBoundary uint64 `json:"after_boundary"` // global states in which the new voters have chosen an entry
 	Memory        uint64 `json:"memory_bytes"`
 	Audited       int    `json:"audited"` // global states stored in full to detect hash collisions

@@ -160,11 +160,11 @@ func (l *loader) list(s *Section, key string) []string {
 }
 
 // readFields stores the options of a section in the fields that their rows name. It leaves the fields of
-// absent options unchanged.
-func (l *loader) readFields(kind SectionKind, s *Section, c *Settings, n *NodeSettings) {
+// absent options unchanged. forClients selects either the options that clients need too, or all others.
+func (l *loader) readFields(kind SectionKind, s *Section, c *Settings, n *NodeSettings, forClients bool) {
 	for _, o := range optionsOf(c, n) {
 		_, present := s.Lookup(o.Key)
-		if !present || o.Section != kind || o.field == nil || l.client && !o.forClients {
+		if !present || o.Section != kind || o.field == nil || o.forClients != forClients {
 			continue
 		}
 		switch o.Type {

@@ -12,8 +12,11 @@ import (
 // This file defines every option. To add one:
 //
 //  1. Add a field to Settings, or to NodeSettings if it may differ between nodes.
-//  2. Add a row with that field to the table in optionsOf.
-//  3. Use the field. The configurations of the server and of its ports embed both structs.
+//  2. Add a row with that field to the table in optionsOf. The reference does not print the Range, so
+//     mention it in the Description if it matters.
+//  3. Use the field. The configurations of the server and of its ports embed both structs, with the
+//     defaults filled in. A command that needs a default calls SetDefaults, because Load does not. If
+//     the option may be set to 0, the field is then Off, which is negative.
 //  4. Run "go test ./realnet/config -rewrite" to update docs/reference/configuration.md.
 
 // Settings holds the values of the options that apply to the whole cluster. The table in optionsOf

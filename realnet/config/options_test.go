@@ -43,6 +43,34 @@ func TestRowsAreConsistent(t *testing.T) {
 	}
 }
 
+// A row with no field, or with that of another option, would be documented as honoured and have no effect.
+func TestEachFieldBelongsToOneOption(t *testing.T) {
+	var c Settings
+	var n NodeSettings
+	keys := map[any]string{ // the loader combines or checks these options itself
+		&c.LeasePeriod: "lease_period", &c.Rule: "quorum_rule", &c.Master: "master", &c.Preferred: "preferred_masters",
+		&c.MaxValueBytes: "__tainted_max_value_size", &c.BackupDestination: "backup_destination",
+		&c.EtcdLimits: "its own fields", &n.NoCompression: "log_compression",
+	}
+	for _, o := range optionsOf(&c, &n) {
+		if other, taken := keys[o.field]; taken && o.field != nil {
+			require.Equal(t, other, o.Key, "two options have the same field")
+		}
+		keys[o.field] = o.Key
+	}
+	for _, settings := range []any{&c, &c.EtcdLimits, &n} {
+		for field, value := range reflect.ValueOf(settings).Elem().Fields() {
+			require.NotEmpty(t, keys[value.Addr().Interface()], "no row has the field %s", field.Name)
+		}
+	}
+}
+
+func TestAnInvalidValueDoesNotHideWarnings(t *testing.T) {
+	_, warnings, err := load(t, global+"checkpoint_entries = 0\nbackup_interval = 1h\n"+node("a", 4000)+node("b", 4020))
+	require.ErrorContains(t, err, "checkpoint_entries = 0: must be between")
+	require.Len(t, warnings, 1)
+}
+
 // TestEachFieldReceivesTheLimitsOfItsRange also shows that no limit overflows its field.
 func TestEachFieldReceivesTheLimitsOfItsRange(t *testing.T) {
 	for i, row := range Options {

@@ -19,6 +19,7 @@ func (l *loader) serverConfig() (*Config, error) {
 	if l.err != nil {
 		return nil, l.err
 	}
+	l.readFields(SectionGlobal, global, &cfg.Settings, new(NodeSettings), false)
 	cfg.MaxValueBytes = l.maxValueBytes(global)
 	for i := range cfg.Nodes {
 		l.node(&cfg.Nodes[i], global)
@@ -69,7 +70,7 @@ func (l *loader) global() (*Config, *Section) {
 	if cfg.ClusterID == "" {
 		l.fail(global.Line, ExitConfig, "config has no cluster_id", "add cluster_id = … to section [global]")
 	}
-	l.readFields(SectionGlobal, global, &cfg.Settings, new(NodeSettings))
+	l.readFields(SectionGlobal, global, &cfg.Settings, new(NodeSettings), true)
 	if cfg.ClusterIncarnation != "" && !incarnation.MatchString(cfg.ClusterIncarnation) {
 		l.fail(l.line(global, "cluster_incarnation"), ExitConfig, fmt.Sprintf("cluster_incarnation = %s: must be 8 lower-case hexadecimal digits", cfg.ClusterIncarnation),
 			"copy the line that arakoon status prints, or remove this line until the cluster has been bootstrapped")
@@ -200,8 +201,8 @@ func (l *loader) node(n *Node, global *Section) {
 		l.missing(s, "home")
 	}
 	l.dirs(n, s)
-	l.readFields(SectionGlobal, global, new(Settings), &n.NodeSettings)
-	l.readFields(SectionNode, s, new(Settings), &n.NodeSettings)
+	l.readFields(SectionGlobal, global, new(Settings), &n.NodeSettings, false)
+	l.readFields(SectionNode, s, new(Settings), &n.NodeSettings, false)
 	l.compression(n, s, global)
 	n.Witness = l.bool(s, "witness")
 	if l.string(s, "log_level") == "" {

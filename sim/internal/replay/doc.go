@@ -12,6 +12,7 @@
 //	schedule.go                         the file format
 //	wording.go                          formatting and parsing a single decision
 //	phrases.go, values.go               the sentence templates, and the names of the values that fill them
+//	explain.go                          the comments that follow the sentences
 //	steps.go                            scenarios, which are schedules with handwritten steps
 //	faults.go, effect.go                the faults of a run, and finding those that had no effect
 //	shrink.go                           the search for a smaller run

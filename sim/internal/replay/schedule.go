@@ -172,7 +172,7 @@ func (r *Recording) Text() string {
 			text = optionalPrefix + text
 		}
 		comment := "at " + cluster.FormatTime(d.Time) + "s"
-		if description := describeClass(text); description != "" {
+		if description := explain(d, text); description != "" {
 			comment += ": " + description
 		}
 		lines[topicOf[d.Kind]] = append(lines[topicOf[d.Kind]], fmt.Sprintf("%-88s # %s", text, comment))

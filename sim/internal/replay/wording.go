@@ -293,17 +293,6 @@ var jobWords = []string{
 	replica.JobKinds:       "startup",
 }
 
-// describeClass returns the description of the fault class that a sentence names in quotes, or "".
-func describeClass(sentence string) string {
-	_, rest, _ := strings.Cut(sentence, `"`)
-	quoted, _, _ := strings.Cut(rest, `"`)
-	var class config.Fault
-	if !name(faultNames, quoted, &class) {
-		return ""
-	}
-	return class.Class().Description
-}
-
 func named(list []string, i int) string {
 	if i < len(list) && list[i] != "" {
 		return list[i]
