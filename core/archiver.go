@@ -90,6 +90,9 @@ type ArchiveHost interface {
 	ProposeTimestamp(now Time)
 	// ProposeMarker proposes to record the ID of the marker. The proposal may be lost.
 	ProposeMarker(now Time, id Incarnation)
+	// ReportAhead records that a timeline holds an instance that is not part of the log. It is called only
+	// after a quorum has confirmed this master, and may be called again with the same arguments.
+	ReportAhead(now Time, timeline int, archived Instance)
 	// OpenCheckpoint passes done a checkpoint that includes the applied instance i, and its approximate
 	// size. Any goroutine may read and close the checkpoint, and the receiver must close it. Reads fail
 	// once the node needs the store file or the disk space, so a slow destination cannot hold up either.

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -159,6 +160,16 @@ func (a *archiving) ProposeTimestamp(now core.Time) { a.r.clock.proposeTimestamp
 
 func (a *archiving) ProposeMarker(now core.Time, id core.Incarnation) {
 	a.r.step(now, core.UseArchive{ID: id})
+}
+
+// ReportAhead raises an incident, but does not stop the cluster. Any copy of the cluster that can write to
+// the destination could otherwise stop the original.
+func (a *archiving) ReportAhead(now core.Time, timeline int, archived core.Instance) {
+	a.r.incidents.record(now, Incident{Kind: IncidentArchiveAhead, Text: fmt.Sprintf(
+		"history %d of the backup archive contains instance %d, which is not part of this cluster's log. Either the "+
+			"disks were restored from older copies, so that acknowledged writes are lost and etcd revisions repeat, "+
+			"or a copy of this cluster writes to the same backup_destination. The archive keeps both histories",
+		timeline, archived)})
 }
 
 func (a *archiving) Rand(p []byte) { a.r.cfg.Rand(p) }

@@ -39,16 +39,22 @@ const (
 	// IncidentFilesSetAside means that the node has set its files aside without any loss to the
 	// cluster. The files take up space until an operator removes them.
 	IncidentFilesSetAside IncidentKind = "files_set_aside"
+	// IncidentArchiveAhead means that the backup archive holds entries that are not part of the log.
+	IncidentArchiveAhead IncidentKind = "archive_ahead"
 	// IncidentRecordLost means that the record of earlier incidents was unreadable.
 	IncidentRecordLost IncidentKind = "record_lost"
 )
 
 // Summary describes the kind in a few words, without any detail of a particular incident.
 func (k IncidentKind) Summary() string {
-	if k == IncidentWritesLost {
+	switch k {
+	case IncidentWritesLost:
 		return "acknowledged writes may have been lost"
+	case IncidentArchiveAhead:
+		return "the backup archive holds writes that the cluster lacks"
+	default:
+		return strings.ReplaceAll(string(k), "_", " ")
 	}
-	return strings.ReplaceAll(string(k), "_", " ")
 }
 
 const (

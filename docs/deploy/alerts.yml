@@ -155,7 +155,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: '{{ $labels.node }} of {{ $labels.cluster }} reports an incident: {{ if eq $labels.kind "writes_lost" }}acknowledged writes may have been lost{{ else }}{{ $labels.kind }}{{ end }}'
+          summary: '{{ $labels.node }} of {{ $labels.cluster }} reports an incident: {{ if eq $labels.kind "writes_lost" }}acknowledged writes may have been lost{{ else if eq $labels.kind "archive_ahead" }}the backup archive holds writes that the cluster lacks{{ else }}{{ $labels.kind }}{{ end }}'
           description: 'Next: run arakoon status for details and the names of the files that were kept. After reviewing them, run arakoon node acknowledge {{ $labels.node }}. See "Acknowledge an incident" in docs/operations/recovery.md.'
 
       - alert: ArakoonCertificate

@@ -50,7 +50,9 @@ type appender struct {
 	requiredAt core.Time // time of the decision to start a timeline
 	// missingSegment is the name of the segment that would make the next timeline unnecessary, or "".
 	missingSegment string
-	read           *logRead // running read of the log, or nil
+	// abandoned is the archived instance that shows a rollback in stepBegin, or 0.
+	abandoned core.Instance
+	read      *logRead // running read of the log, or nil
 
 	// claimWanted is true if an Init has arrived since the marker was last claimed.
 	claimWanted bool
@@ -314,7 +316,7 @@ func (a *Archiver) compare() bool {
 	case p.found.unusable != "":
 		a.requireTimeline(p.found.timeline, p.found.unusable)
 	case conflict || end.Instance > a.view.Branch.Commit:
-		a.requireTimeline(p.found.timeline, rollbackReason(end))
+		a.requireTimelineAfterRollback(p.found)
 	case end.Sum == 0 || p.known && p.found == p.tail:
 		a.resumeAt(p.found)
 	default:
@@ -334,14 +336,10 @@ func (a *Archiver) compareSum(entries []core.Entry, gone bool, err error) {
 	case err != nil:
 		a.failAppender(logError(found.end.Instance, err))
 	case entries[0].Value.Sum() != found.end.Sum:
-		a.requireTimeline(found.timeline, rollbackReason(found.end))
+		a.requireTimelineAfterRollback(found)
 	default:
 		a.resumeAt(found)
 	}
-}
-
-func rollbackReason(end Position) string {
-	return fmt.Sprintf("the cluster was rolled back, and the archived %v is not part of its history", end.Point)
 }
 
 func logError(i core.Instance, err error) error {
@@ -399,6 +397,7 @@ func (a *Archiver) requireTimeline(after int, reason string) {
 	p.reason = reason
 	p.requiredAt = a.now
 	p.missingSegment = ""
+	p.abandoned = 0
 	p.step = stepBegin
 }
 
@@ -408,14 +407,25 @@ func (a *Archiver) requireTimelineAfterGap(t tail) {
 	a.appender.missingSegment = SegmentName(t.timeline, t.end.Instance+1)
 }
 
+// requireTimelineAfterRollback is like requireTimeline, for a tail that is not part of this node's branch.
+func (a *Archiver) requireTimelineAfterRollback(t tail) {
+	a.requireTimeline(t.timeline,
+		fmt.Sprintf("the cluster was rolled back, and the archived %v is not part of its history", t.end.Point))
+	a.appender.abandoned = t.end.Instance
+}
+
 // beginTimeline starts a timeline at the last applied instance. The segments that follow do not wait for
 // its first full backup.
 //
 // A quorum must have confirmed the master since it read the end of the archive. A master that was paused with
-// its clock would otherwise take its successor's entries for an abandoned branch, and hide them.
+// its clock would otherwise take its successor's entries for an abandoned branch, and hide them. It would also
+// report a rollback that has not happened.
 func (a *Archiver) beginTimeline() bool {
 	if !a.leased() || a.view.ConfirmedAt <= a.appender.requiredAt {
 		return false
+	}
+	if p := &a.appender; p.abandoned != 0 {
+		a.host.ReportAhead(a.now, p.found.timeline, p.abandoned)
 	}
 	after := Position{Point: Point{Instance: a.view.Applied, Clock: a.view.Clock}, Lineage: a.view.Branch.Lineage}
 	a.host.HoldLogFrom(a.now, after.Instance)

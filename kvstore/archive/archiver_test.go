@@ -187,6 +187,16 @@ func (c *cluster) rollBack() func() {
 	}
 }
 
+// incidents returns the kinds of the incidents that the nodes report.
+func (c *cluster) incidents() (kinds []replica.IncidentKind) {
+	for _, n := range c.nodes {
+		for _, incident := range n.r.Status(c.now).Incidents {
+			kinds = append(kinds, incident.Kind)
+		}
+	}
+	return kinds
+}
+
 func TestArchiver_ARollbackStartsANewTimeline(t *testing.T) {
 	for _, overtakes := range []int{0, 30} {
 		c := runningCluster(t, 3)
@@ -201,6 +211,7 @@ func TestArchiver_ARollbackStartsANewTimeline(t *testing.T) {
 		c.within(10*time.Second, "a new history", func() bool { return len(c.names(verifiedPrefix)) == 2 })
 		c.requireIntact(2)
 		require.Contains(t, c.master().status().LastGap.Reason, "rolled back")
+		require.Equal(t, []replica.IncidentKind{replica.IncidentArchiveAhead}, c.incidents())
 		_, chain := c.restore(Target{Instance: abandoned, Timeline: 1})
 		require.Equal(t, want, chain)
 	}
@@ -269,6 +280,7 @@ func TestArchiver_AMasterThatMayBeDeposedDoesNotTreatMissingEntriesAsAConflict(t
 		require.NoError(t, Put(c.shared, SegmentName(1, newer.First()), newer.Encode(1)))
 		c.pass(20 * time.Second)
 		require.Len(t, c.names(timelinePrefix), 1, name)
+		require.Empty(t, c.incidents(), name)
 		if m.leaseEnd != 0 {
 			require.Len(t, m.status().Ranges, 1, "the master has not even compared the archive")
 		}
