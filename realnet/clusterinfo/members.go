@@ -74,6 +74,8 @@ type NodeFile struct {
 	Datacentre    string `json:"datacentre"`
 	Witness       bool   `json:"witness"`
 	MessagingPort int    `json:"messaging_port"`
+	// Nodes holds the names of all nodes in the file. It is nil if the node runs release 0.3.0.
+	Nodes []string `json:"nodes,omitempty"`
 	// Master is the only node that may become master, or empty if any voter may.
 	Master string `json:"master,omitempty"`
 	// MayBootstrap is true if starting this configuration with empty directories could bootstrap a

@@ -107,6 +107,87 @@ func TestRecovery_ALostMajority(t *testing.T) {
 	m.survives("m12")
 }
 
+// learnerSection is like nodeSection for a learner.
+func learnerSection(n int) string { return nodeSection(n) + "learner = true\n" }
+
+func TestRecovery_AStandbySite(t *testing.T) {
+	m := threeMachines(t, fileOf("", 0, 1, 2))
+	file := fileOf(m.incarnation("m10"), 0, 1, 2) + learnerSection(3) + learnerSection(4) + learnerSection(5)
+	m.boot(file, 3, 4, 5)
+	m.await("m13", "arakoon member add --learner arakoon_3 arakoon_4 arakoon_5")
+	m.setEverywhere("shape", "round", "m13", "m14", "m15")
+	m.awaitOutput("m13", "arakoon status", "The cluster is healthy")
+	// The documented learner must hold the most, so the others miss the last update.
+	m.stopService("m14")
+	m.stopService("m15")
+	m.setEverywhere("size", "large", "m13")
+	for _, machine := range []string{"m10", "m11", "m12"} {
+		m.powerOff(machine)
+	}
+	m.startService("m14")
+	m.startService("m15")
+
+	m.replayExcerpts("Switch to the standby site")
+	m.awaitOutput("m13", "arakoon status", "3 of 3 voters can vote")
+	m.powerOff("m13")
+	m.awaitOutput("m14", "arakoon get size", "^large\n$")
+}
+
+func TestRecovery_ANodeThatKnowsOnlyFormerVoters(t *testing.T) {
+	m := oneMachine(t, "")
+	incarnation := m.incarnation("m10")
+	m.boot(fileOf(incarnation, 0)+learnerSection(2), 2)
+	m.await("m12", "arakoon member add --learner arakoon_2")
+	m.setEverywhere("shape", "round", "m12")
+	m.powerOff("m12")
+
+	// The only voter that arakoon_2 knows is replaced while that learner is down.
+	m.boot(fileOf(incarnation, 0, 1), 1)
+	m.await("m11", "arakoon member replace arakoon_0 arakoon_1")
+	m.powerOff("m10")
+	current := fileOf(incarnation, 1) + learnerSection(2)
+	m.writeConfig(current, 1)
+	m.await("m11", "arakoon set shape square")
+	m.startService("m12")
+	m.awaitOutput("m11", "arakoon status || true", `arakoon_2 is \d+ instances behind, and has no contact with the master`)
+
+	m.await("m11", "arakoon member remove arakoon_2")
+	const refusal = "arakoon_2 knows none of the current voters"
+	require.Contains(t, m.exits(term.ExitFailure, "m11", "arakoon member add --learner arakoon_2"), refusal)
+	m.writeConfig(fileOf(incarnation, 1, 2), 1)
+	require.Contains(t, m.exits(term.ExitFailure, "m11", "arakoon member add arakoon_2"), refusal)
+
+	m.writeConfig(current, 1, 2)
+	m.restart("m12")
+	m.await("m11", "arakoon member add --learner arakoon_2")
+	m.await("m12", "grep -q square data/*.tlog")
+}
+
+func TestRecovery_TheArchiveRevealsARollbackOfAllNodes(t *testing.T) {
+	t.Parallel()
+	m := newMachines(t)
+	m.ok("m10", "mkdir /mnt/backups")
+	m.bootstrap(fileWithLease(1, "backup_destination = /mnt/backups\n", 0), 0)
+	m.await("m10", "arakoon backup create")
+	m.stopService("m10")
+	m.ok("m10", "cp -r data snapshot")
+	m.startService("m10")
+	m.await("m10", "arakoon set shape abandoned")
+	m.await("m10", "arakoon backup create")
+	m.awaitStatusWithout("m10", "incident")
+	m.stopService("m10")
+
+	m.ok("m10", "rm -r data; mv snapshot data")
+	m.startService("m10")
+	const incident = "arakoon_0 reports an incident: the backup archive holds writes that the cluster lacks"
+	m.awaitOutput("m10", "arakoon status || true", incident)
+	m.restart("m10")
+	m.await("m10", "arakoon set shape new") // the cluster keeps serving
+	m.awaitOutput("m10", "arakoon status || echo exit $?", "(?s)is degraded.*"+incident+".*exit 10")
+	m.await("m10", "arakoon node acknowledge arakoon_0")
+	m.awaitStatusWithout("m10", "incident")
+}
+
 func TestRecovery_ARollbackOfAMajority(t *testing.T) {
 	m := threeMachines(t, fileOf("", 0, 1, 2))
 	for _, machine := range []string{"m10", "m11"} {

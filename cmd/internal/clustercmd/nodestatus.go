@@ -69,7 +69,7 @@ func printNodes(
 		failed = cmp.Or(failed, err)
 		list = append(list, o)
 		shown = append(shown, *s)
-		t.Row(nodeCells(s, r)...)
+		t.Row(nodeCells(cluster, s, r)...)
 	}
 	if code := term.ExitCode(failed); failed != nil && (checks == nil || code != term.ExitUsage && code != term.ExitDenied) {
 		failed = errNotReady
@@ -80,7 +80,7 @@ func printNodes(
 	return cmp.Or(t.End(), printJobs(a, shown), printLines(a, "%s\n", lines), failed)
 }
 
-func nodeCells(s *nodeStatus, r *diagnosis.Report) []string {
+func nodeCells(c *diagnosis.Cluster, s *nodeStatus, r *diagnosis.Report) []string {
 	h := r.Health()
 	if h == nil {
 		return []string{r.Name, "-", "-", "-", "-", "-", "-", r.Failure}
@@ -95,7 +95,7 @@ func nodeCells(s *nodeStatus, r *diagnosis.Report) []string {
 		commit = fmt.Sprint(s.page.Commit)
 	}
 	master := cmp.Or(s.report.Master, "-")
-	return []string{r.Name, role, master, accepted, commit, fmt.Sprint(h.Applied), fmt.Sprint(h.Lag), r.Note}
+	return []string{r.Name, role, master, accepted, commit, fmt.Sprint(h.Applied), fmt.Sprint(c.Lag(r)), r.Note}
 }
 
 // detailLines returns the facts about a node that neither the table nor the findings contain.

@@ -174,7 +174,8 @@ func statusCells(c *diagnosis.Cluster, r *diagnosis.Report, p *admin.StatusPage)
 	} else if r.Witness {
 		role = "witness"
 	}
-	cells := []string{r.Name, role, term.YesNo(c.Votes(r)), fmt.Sprint(cmp.Or(p.Instance, h.Applied)), fmt.Sprint(h.Lag)}
+	cells := []string{r.Name, role, term.YesNo(c.Votes(r)), fmt.Sprint(cmp.Or(p.Instance, h.Applied)),
+		fmt.Sprint(c.Lag(r))}
 	if p.Data == nil {
 		return append(cells, "-", "-", "-")
 	}

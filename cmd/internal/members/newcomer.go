@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
@@ -41,7 +42,20 @@ func checkJoinable(a response, ms *clusterinfo.Membership) error {
 		return fmt.Errorf("%s belongs to another cluster, %s. Next: stop it, move the contents of its directories to a safe place (they may be the only copy of that cluster's data), "+
 			"set cluster_incarnation = %s in its configuration file, and start it again", n.Name, cmp.Or(m.Cluster, m.File.Cluster), cluster)
 	}
-	return checkSameSection(n, &m.File)
+	return cmp.Or(checkSameSection(n, &m.File), checkKnowsVoter(m, ms))
+}
+
+// checkKnowsVoter returns an error if neither the log nor the configuration file of a node names a current
+// voter. Such a node would never catch up, because it calls no voter, and refuses callers that it does not know.
+func checkKnowsVoter(node, cluster *clusterinfo.Membership) error {
+	known := func(m clusterinfo.Member) bool {
+		return m.Voter && (node.Find(m.Name) != nil || slices.Contains(node.File.Nodes, m.Name))
+	}
+	if node.File.Nodes == nil || slices.ContainsFunc(cluster.Members, known) {
+		return nil
+	}
+	return fmt.Errorf("%s knows none of the current voters, so it could not catch up. Next: install its current "+
+		"bundle or configuration file, and restart it", node.Source)
 }
 
 // checkSameSection returns an error if the node is running with options that differ from those in

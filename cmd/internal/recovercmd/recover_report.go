@@ -81,6 +81,13 @@ func (r *recoverReport) printResult(w io.Writer) {
 		fmt.Fprintf(w, " Nodes that start with empty directories join and vote by themselves: %s.",
 			strings.Join(returning, ", "))
 	}
+	learners := slices.DeleteFunc(r.cfg.Names(), func(name string) bool {
+		return name == r.node.Name || !r.cfg.Node(name).Learner || slices.Contains(g.Returning, name)
+	})
+	if len(learners) > 0 && r.result.Parent() != nil {
+		fmt.Fprintf(w, "\nIf the former voters will not return, run arakoon member promote NODE for each of these "+
+			"learners: %s.", strings.Join(learners, ", "))
+	}
 	fmt.Fprintln(w)
 }
 

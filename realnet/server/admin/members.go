@@ -82,13 +82,15 @@ func ancestorsOf(st *replica.Status) (all []string) {
 func describeFile(cfg *Config, ms *core.Membership) clusterinfo.NodeFile {
 	self := cfg.Nodes.Find(cfg.Name)
 	others := len(ms.Voters)
+	var names []string
 	for _, n := range cfg.Nodes {
+		names = append(names, n.Name)
 		if !n.Learner && ms.Voter(n.Name) != nil {
 			others--
 		}
 	}
 	return clusterinfo.NodeFile{Cluster: cfg.ClusterIncarnation, Datacentre: self.Datacentre, Witness: self.Witness, MessagingPort: self.MessagingPort,
-		ExplicitBootstrap: cfg.ExplicitBootstrap, Master: cfg.Master,
+		ExplicitBootstrap: cfg.ExplicitBootstrap, Master: cfg.Master, Nodes: names,
 		MayBootstrap: cfg.ClusterIncarnation == "" && !cfg.ExplicitBootstrap && !self.Learner && others > 0 && 2*others >= len(ms.Voters)}
 }
 

@@ -152,6 +152,16 @@ func (c *Cluster) Votes(r *Report) bool {
 	return m != nil && m.Votes && c.belongs(r) && r.Response.Cluster != "" && !h.VoteLost && !h.Diverged && h.Hanging == ""
 }
 
+// Lag returns the number of instances by which a node that has responded is behind. A node without a master
+// does not learn of new instances, so the lag that it reports is replaced by the distance to the master.
+func (c *Cluster) Lag(r *Report) uint64 {
+	h := r.Health()
+	if master := c.master(); master != nil && r.Response.Master == "" && c.belongs(r) {
+		return max(h.Applied+h.Lag, c.masterHealth().Applied) - h.Applied
+	}
+	return h.Lag
+}
+
 // lacksVote reports whether the node is a voter that reported that it currently cannot vote.
 func (r *Report) lacksVote() bool {
 	return r.Voter && r.Health() != nil && r.Health().VoteLost

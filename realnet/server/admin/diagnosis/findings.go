@@ -47,7 +47,8 @@ type check func(c *Cluster) []Finding
 var checks = []check{
 	otherClusters, eachHealth(diverged), eachHealth(repairing), noMaster, awaitedDatacentres, eachHealth(diskLow),
 	eachHealth(incidents), eachHealth(conflicts), reported(Critical, fenced),
-	reported(Warning, refusedByTLS), eachHealth(hanging), unresponsiveNodes, withoutVotes, unreachableNodes, eachHealth(damaged),
+	reported(Warning, refusedByTLS), eachHealth(hanging), idleStandby, unresponsiveNodes, withoutVotes,
+	unreachableNodes, detachedLearners, eachHealth(damaged),
 	eachHealth(diskNearlyFull), reported(Warning, backupProblem), eachHealth(backupTrouble), partialBackup,
 	eachHealth(tooLarge), reported(Warning, otherProblems), reported(Warning, waiting),
 	unfinishedLoads, membershipChange, eachHealth(behind), waivedDatacentres, mixedVersions, mixedLeasePeriods,

@@ -106,6 +106,23 @@ func (c *Cluster) majorityAdvice() string {
 		". If that is impossible, stop a surviving node and run arakoon cluster recover on it"
 }
 
+// idleStandby reports a recovered cluster with fewer than three voters that has both running learners and
+// learners that are down. The master promotes only former voters, so a standby site needs an operator.
+func idleStandby(c *Cluster) []Finding {
+	m := c.membership()
+	isLearner := func(r *Report) bool { return m.Find(r.Name) != nil && !r.Voter && !r.Joining }
+	running := c.names(func(r *Report) bool { return isLearner(r) && c.belongs(r) })
+	down := c.names(func(r *Report) bool { return isLearner(r) && r.Response == nil })
+	if c.master() == nil || len(m.Ancestors) == 0 || m.Voters >= 3 || len(running) == 0 || len(down) == 0 {
+		return nil
+	}
+	return []Finding{{Warning,
+		fmt.Sprintf("The recovered cluster has fewer than three voters, and %s %s running without a vote",
+			list(running), pluralize(running, "is", "are")),
+		fmt.Sprintf("if %s will not return, run arakoon member promote NODE for %s, and arakoon member remove NODE "+
+			"for %[1]s", list(down), list(running)), running}}
+}
+
 func awaitedDatacentres(c *Cluster) (all []Finding) {
 	for _, name := range c.masterHealth().Awaited {
 		all = append(all, Finding{Severity: Critical, Summary: "Updates are waiting for datacentre " + name,

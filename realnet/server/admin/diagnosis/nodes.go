@@ -147,6 +147,20 @@ func behind(name string, h *clusterinfo.Health) *Finding {
 		"wait. Run arakoon status "+name+" to see the remaining time")
 }
 
+// detachedLearners reports the learners that are behind and do not know it. unreachableNodes covers voters.
+func detachedLearners(c *Cluster) (all []Finding) {
+	for _, r := range c.Nodes {
+		h := r.Health()
+		if h != nil && !r.Voter && h.Lag == 0 && c.Lag(&r) > 0 && c.membership().Find(r.Name) != nil {
+			all = append(all, Finding{Warning,
+				fmt.Sprintf("%s is %d instances behind, and has no contact with the master", r.Name, c.Lag(&r)),
+				"check its messaging port. If its configuration names none of the current voters, install its " +
+					"current bundle or configuration file, and restart it", []string{r.Name}})
+		}
+	}
+	return all
+}
+
 // unexplainedChecks reports the nodes that are not ready although no finding gives a reason.
 func (c *Cluster) unexplainedChecks(found []Finding) []Finding {
 	return eachHealth(func(name string, h *clusterinfo.Health) *Finding {
