@@ -91,7 +91,7 @@ type ArchiveHost interface {
 	// ProposeMarker proposes to record the ID of the marker. The proposal may be lost.
 	ProposeMarker(now Time, id Incarnation)
 	// ReportAhead records that a timeline holds an instance that is not part of the log. It is called only
-	// after a quorum has confirmed this master, and may be called again with the same arguments.
+	// after a quorum has confirmed this master, and may be called again for the same timeline.
 	ReportAhead(now Time, timeline int, archived Instance)
 	// OpenCheckpoint passes done a checkpoint that includes the applied instance i, and its approximate
 	// size. Any goroutine may read and close the checkpoint, and the receiver must close it. Reads fail

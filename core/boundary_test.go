@@ -177,7 +177,7 @@ func randomChanges(t *testing.T, r *rand.Rand) {
 	for _, h := range c.hosts {
 		h.down = m.members.WasRemoved(h.name())
 		// The master never contacts a learner first. A node that is added again, and knows none of the current
-		// voters, therefore needs an empty disk and a current file (see the known issues).
+		// voters, therefore needs an empty disk and a current file, as "arakoon member add" demands.
 		isVoter := func(s SeatConfig) bool { return m.members.Voter(s.Name) != nil }
 		addedAgain := h.node.members.Change.Removed == h.name() || h.node.members.WasRemoved(h.name())
 		if addedAgain && !h.down && !slices.ContainsFunc(h.node.cfg.Seats, isVoter) {

@@ -165,7 +165,8 @@ func (a *archiving) ProposeMarker(now core.Time, id core.Incarnation) {
 // ReportAhead raises an incident, but does not stop the cluster. Any copy of the cluster that can write to
 // the destination could otherwise stop the original.
 func (a *archiving) ReportAhead(now core.Time, timeline int, archived core.Instance) {
-	a.r.incidents.record(now, Incident{Kind: IncidentArchiveAhead, Text: fmt.Sprintf(
+	id := fmt.Sprint(a.view.Marker, timeline) // a repeated search of the timeline may find another instance
+	a.r.incidents.record(now, Incident{Kind: IncidentArchiveAhead, ID: id, Text: fmt.Sprintf(
 		"history %d of the backup archive contains instance %d, which is not part of this cluster's log. Either the "+
 			"disks were restored from older copies, so that acknowledged writes are lost and etcd revisions repeat, "+
 			"or a copy of this cluster writes to the same backup_destination. The archive keeps both histories",

@@ -53,6 +53,8 @@ type Member struct {
 	Disk       string `json:"disk"`      // unique ID of a voter's log directory
 	Datacentre string `json:"datacentre"`
 	Witness    bool   `json:"witness"`
+	// Returning is true for a learner that was a voter before a recovery. The master promotes it once it has caught up.
+	Returning bool `json:"returning,omitempty"`
 
 	IPs           []string `json:"ips"`
 	ClientPort    int      `json:"client_port"`
@@ -74,8 +76,8 @@ type NodeFile struct {
 	Datacentre    string `json:"datacentre"`
 	Witness       bool   `json:"witness"`
 	MessagingPort int    `json:"messaging_port"`
-	// Nodes holds the names of all nodes in the file. It is nil if the node runs release 0.3.0.
-	Nodes []string `json:"nodes,omitempty"`
+	// Voters holds the names of the voters in the file. It is nil if the node runs release 0.3.0.
+	Voters []string `json:"voters,omitempty"`
 	// Master is the only node that may become master, or empty if any voter may.
 	Master string `json:"master,omitempty"`
 	// MayBootstrap is true if starting this configuration with empty directories could bootstrap a

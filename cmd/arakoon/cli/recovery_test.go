@@ -111,9 +111,11 @@ func TestRecovery_ALostMajority(t *testing.T) {
 func learnerSection(n int) string { return nodeSection(n) + "learner = true\n" }
 
 func TestRecovery_AStandbySite(t *testing.T) {
-	m := threeMachines(t, fileOf("", 0, 1, 2))
-	file := fileOf(m.incarnation("m10"), 0, 1, 2) + learnerSection(3) + learnerSection(4) + learnerSection(5)
-	m.boot(file, 3, 4, 5)
+	// A master refuses a change of the voters if one of them has been silent for half a lease period.
+	const lease = 3
+	m := threeMachines(t, fileWithLease(lease, "", 0, 1, 2))
+	learners := learnerSection(3) + learnerSection(4) + learnerSection(5)
+	m.boot(fileWithLease(lease, m.incarnation("m10"), 0, 1, 2)+learners, 3, 4, 5)
 	m.await("m13", "arakoon member add --learner arakoon_3 arakoon_4 arakoon_5")
 	m.setEverywhere("shape", "round", "m13", "m14", "m15")
 	m.awaitOutput("m13", "arakoon status", "The cluster is healthy")
@@ -129,23 +131,24 @@ func TestRecovery_AStandbySite(t *testing.T) {
 
 	m.replayExcerpts("Switch to the standby site")
 	m.awaitOutput("m13", "arakoon status", "3 of 3 voters can vote")
-	m.powerOff("m13")
 	m.awaitOutput("m14", "arakoon get size", "^large\n$")
 }
 
 func TestRecovery_ANodeThatKnowsOnlyFormerVoters(t *testing.T) {
-	m := oneMachine(t, "")
-	incarnation := m.incarnation("m10")
-	m.boot(fileOf(incarnation, 0)+learnerSection(2), 2)
+	t.Parallel()
+	m := newMachines(t)
+	incarnation := m.bootstrap(fileWithLease(1, "", 0), 0)
+	file := func(voters ...int) string { return fileWithLease(1, incarnation, voters...) }
+	m.boot(file(0)+learnerSection(2), 2)
 	m.await("m12", "arakoon member add --learner arakoon_2")
 	m.setEverywhere("shape", "round", "m12")
 	m.powerOff("m12")
 
 	// The only voter that arakoon_2 knows is replaced while that learner is down.
-	m.boot(fileOf(incarnation, 0, 1), 1)
+	m.boot(file(0, 1), 1)
 	m.await("m11", "arakoon member replace arakoon_0 arakoon_1")
 	m.powerOff("m10")
-	current := fileOf(incarnation, 1) + learnerSection(2)
+	current := file(1) + learnerSection(2)
 	m.writeConfig(current, 1)
 	m.await("m11", "arakoon set shape square")
 	m.startService("m12")
@@ -154,7 +157,7 @@ func TestRecovery_ANodeThatKnowsOnlyFormerVoters(t *testing.T) {
 	m.await("m11", "arakoon member remove arakoon_2")
 	const refusal = "arakoon_2 knows none of the current voters"
 	require.Contains(t, m.exits(term.ExitFailure, "m11", "arakoon member add --learner arakoon_2"), refusal)
-	m.writeConfig(fileOf(incarnation, 1, 2), 1)
+	m.writeConfig(file(1, 2), 1)
 	require.Contains(t, m.exits(term.ExitFailure, "m11", "arakoon member add arakoon_2"), refusal)
 
 	m.writeConfig(current, 1, 2)

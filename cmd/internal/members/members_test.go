@@ -58,6 +58,30 @@ func TestCheckJoinable_RefusesANodeWithAnotherFile(t *testing.T) {
 	}
 }
 
+func TestCheckKnowsVoter(t *testing.T) {
+	learner := func(name string) clusterinfo.Member { return clusterinfo.Member{Name: name} }
+	cluster := &clusterinfo.Membership{Members: []clusterinfo.Member{voter("v"), learner("l"), learner("new")}}
+	for name, c := range map[string]struct {
+		fileVoters []string
+		logged     []clusterinfo.Member
+		asLearner  bool
+		refused    bool
+	}{
+		"a current file":                       {fileVoters: []string{"v"}, asLearner: true},
+		"a node of the previous release":       {},
+		"only former voters":                   {fileVoters: []string{"gone"}, refused: true},
+		"only itself":                          {fileVoters: []string{"gone", "new"}, refused: true},
+		"a voter in the log":                   {[]string{"gone"}, []clusterinfo.Member{voter("v")}, true, false},
+		"a former voter that is now a learner": {fileVoters: []string{"l"}, asLearner: true},
+		"a learner that knows no voter as one": {[]string{"gone"}, []clusterinfo.Member{learner("v")}, true, true},
+		"a voter that the master calls":        {[]string{"gone"}, []clusterinfo.Member{learner("v")}, false, false},
+	} {
+		node := &clusterinfo.Membership{Members: c.logged, File: clusterinfo.NodeFile{Voters: c.fileVoters}}
+		err := checkKnowsVoter(&config.Node{Name: "new", Learner: c.asLearner}, node, cluster)
+		require.Equal(t, c.refused, err != nil, name)
+	}
+}
+
 func TestSurvey_OnlyTheConfigurationFileChoosesBetweenTwoClusters(t *testing.T) {
 	other := known(voter("b"))
 	other.Cluster, other.Instance = "00000001", 99

@@ -42,20 +42,24 @@ func checkJoinable(a response, ms *clusterinfo.Membership) error {
 		return fmt.Errorf("%s belongs to another cluster, %s. Next: stop it, move the contents of its directories to a safe place (they may be the only copy of that cluster's data), "+
 			"set cluster_incarnation = %s in its configuration file, and start it again", n.Name, cmp.Or(m.Cluster, m.File.Cluster), cluster)
 	}
-	return cmp.Or(checkSameSection(n, &m.File), checkKnowsVoter(m, ms))
+	return cmp.Or(checkSameSection(n, &m.File), checkKnowsVoter(n, m, ms))
 }
 
-// checkKnowsVoter returns an error if neither the log nor the configuration file of a node names a current
-// voter. Such a node would never catch up, because it calls no voter, and refuses callers that it does not know.
-func checkKnowsVoter(node, cluster *clusterinfo.Membership) error {
-	known := func(m clusterinfo.Member) bool {
-		return m.Voter && (node.Find(m.Name) != nil || slices.Contains(node.File.Nodes, m.Name))
+// checkKnowsVoter returns an error if a node could never come into contact with the cluster. A node calls only
+// the nodes that its log or its configuration file lists as voters, and refuses callers that it does not know.
+// The master calls a node that is to become a voter, but never one that is to remain a learner.
+func checkKnowsVoter(n *config.Node, node, cluster *clusterinfo.Membership) error {
+	connects := func(m clusterinfo.Member) bool {
+		logged := node.Find(m.Name)
+		nodeCalls := slices.Contains(node.File.Voters, m.Name) || logged != nil && logged.Voter
+		masterCalls := n.Voter() && m.Voter && logged != nil
+		return m.Name != n.Name && (nodeCalls || masterCalls)
 	}
-	if node.File.Nodes == nil || slices.ContainsFunc(cluster.Members, known) {
+	if node.File.Voters == nil || slices.ContainsFunc(cluster.Members, connects) {
 		return nil
 	}
 	return fmt.Errorf("%s knows none of the current voters, so it could not catch up. Next: install its current "+
-		"bundle or configuration file, and restart it", node.Source)
+		"bundle or configuration file, and restart it", n.Name)
 }
 
 // checkSameSection returns an error if the node is running with options that differ from those in

@@ -81,14 +81,27 @@ func (r *recoverReport) printResult(w io.Writer) {
 		fmt.Fprintf(w, " Nodes that start with empty directories join and vote by themselves: %s.",
 			strings.Join(returning, ", "))
 	}
-	learners := slices.DeleteFunc(r.cfg.Names(), func(name string) bool {
-		return name == r.node.Name || !r.cfg.Node(name).Learner || slices.Contains(g.Returning, name)
-	})
-	if len(learners) > 0 && r.result.Parent() != nil {
+	if learners := r.standbyLearners(); len(learners) > 0 {
 		fmt.Fprintf(w, "\nIf the former voters will not return, run arakoon member promote NODE for each of these "+
 			"learners: %s.", strings.Join(learners, ", "))
 	}
 	fmt.Fprintln(w)
+}
+
+// standbyLearners returns the running members that the master will not promote by itself, if the recovered
+// cluster waits for former voters.
+func (r *recoverReport) standbyLearners() (names []string) {
+	returning := r.result.Genesis.Returning
+	if r.plan == nil || r.flags.clone || len(returning) == 0 {
+		return nil
+	}
+	for _, m := range r.plan.Members {
+		running := slices.ContainsFunc(r.responses, func(a recovery.Response) bool { return a.Node == m.Name })
+		if running && m.Name != r.node.Name && !slices.Contains(returning, m.Name) {
+			names = append(names, m.Name)
+		}
+	}
+	return names
 }
 
 // contradictsPin reports whether the option cluster_incarnation keeps the nodes of a new cluster from

@@ -61,6 +61,7 @@ func describeMembers(cfg *Config, st *replica.Status, connected func(name string
 		without := withoutVote(st, &m, connected)
 		m.Note = memberNote(st, &m, without)
 		m.Votes = without == ""
+		m.Returning = st.Ancestry.Genesis != nil && st.Ancestry.Genesis.AwaitsReturn(*ms, m.Name)
 		d.Members = append(d.Members, m)
 	}
 	return d
@@ -82,15 +83,17 @@ func ancestorsOf(st *replica.Status) (all []string) {
 func describeFile(cfg *Config, ms *core.Membership) clusterinfo.NodeFile {
 	self := cfg.Nodes.Find(cfg.Name)
 	others := len(ms.Voters)
-	var names []string
+	var voters []string
 	for _, n := range cfg.Nodes {
-		names = append(names, n.Name)
+		if !n.Learner {
+			voters = append(voters, n.Name)
+		}
 		if !n.Learner && ms.Voter(n.Name) != nil {
 			others--
 		}
 	}
 	return clusterinfo.NodeFile{Cluster: cfg.ClusterIncarnation, Datacentre: self.Datacentre, Witness: self.Witness, MessagingPort: self.MessagingPort,
-		ExplicitBootstrap: cfg.ExplicitBootstrap, Master: cfg.Master, Nodes: names,
+		ExplicitBootstrap: cfg.ExplicitBootstrap, Master: cfg.Master, Voters: voters,
 		MayBootstrap: cfg.ClusterIncarnation == "" && !cfg.ExplicitBootstrap && !self.Learner && others > 0 && 2*others >= len(ms.Voters)}
 }
 

@@ -106,14 +106,15 @@ func (c *Cluster) majorityAdvice() string {
 		". If that is impossible, stop a surviving node and run arakoon cluster recover on it"
 }
 
-// idleStandby reports a recovered cluster with fewer than three voters that has both running learners and
-// learners that are down. The master promotes only former voters, so a standby site needs an operator.
+// idleStandby reports a recovered cluster with fewer than three voters whose former voters are down while
+// other learners are running. The master promotes only former voters, so a standby site needs an operator.
 func idleStandby(c *Cluster) []Finding {
 	m := c.membership()
-	isLearner := func(r *Report) bool { return m.Find(r.Name) != nil && !r.Voter && !r.Joining }
-	running := c.names(func(r *Report) bool { return isLearner(r) && c.belongs(r) })
-	down := c.names(func(r *Report) bool { return isLearner(r) && r.Response == nil })
-	if c.master() == nil || len(m.Ancestors) == 0 || m.Voters >= 3 || len(running) == 0 || len(down) == 0 {
+	running := c.names(func(r *Report) bool {
+		return m.Find(r.Name) != nil && !r.Voter && !r.Joining && !r.Returning && c.belongs(r)
+	})
+	down := c.names(func(r *Report) bool { return r.Returning && r.Response == nil })
+	if c.master() == nil || m.Voters >= 3 || len(running) == 0 || len(down) == 0 {
 		return nil
 	}
 	return []Finding{{Warning,

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
@@ -151,10 +152,12 @@ func behind(name string, h *clusterinfo.Health) *Finding {
 func detachedLearners(c *Cluster) (all []Finding) {
 	for _, r := range c.Nodes {
 		h := r.Health()
-		if h != nil && !r.Voter && h.Lag == 0 && c.Lag(&r) > 0 && c.membership().Find(r.Name) != nil {
+		// A node that has just started has not heard from the master yet.
+		started := h != nil && time.Duration(h.UpSeconds)*time.Second > r.leasePeriod()
+		if started && !r.Voter && h.Lag == 0 && c.Lag(&r) > 0 && c.membership().Find(r.Name) != nil {
 			all = append(all, Finding{Warning,
 				fmt.Sprintf("%s is %d instances behind, and has no contact with the master", r.Name, c.Lag(&r)),
-				"check its messaging port. If its configuration names none of the current voters, install its " +
+				"check its messaging port. If its configuration lacks the current voters, install its " +
 					"current bundle or configuration file, and restart it", []string{r.Name}})
 		}
 	}
