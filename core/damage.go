@@ -5,9 +5,10 @@ import (
 	"slices"
 )
 
-// This file implements recovery from log corruption (tla/TLogRepair.tla). Corruption can destroy
-// accepted entries but not the promise, which is repeated in every batch header. A voter with a
-// corrupt log therefore keeps its member ID, and recovers in two stages.
+// This file implements recovery from log corruption (tla/TLogRepair.tla, and the repair actions of
+// tla/TLogProof.tla). Corruption can destroy accepted entries but not the promise, which is repeated
+// in every batch header. A voter with a corrupt log therefore keeps its member ID, and recovers in
+// two stages.
 //
 // In the first stage, the node returns to the highest commit index that its log once recorded. It
 // reads the intact entries from its own log, however many there are, and obtains the lost ones from
@@ -194,6 +195,7 @@ func (n *Node) onSalvaged(in Salvaged) {
 	}
 	for _, e := range in.Entries {
 		if e.Instance == n.learner.commit+1 && e.Instance <= d.chosen {
+			n.trace(Event{Action: ActSalvage, Instance: e.Instance, Ballot: e.Ballot, ValueHash: e.Value.Hash()})
 			n.take(&e)
 		}
 	}
@@ -251,9 +253,10 @@ func (n *Node) askForLostEntry() {
 	next := n.learner.commit + 1
 	if next == d.unreadable && next <= d.chosen {
 		n.noteUndecided(next, 0)
-		for _, seat := range n.identity.otherVoters {
-			if !d.bound(next).IsZero() {
-				n.send(seat, &Loss{Instance: next, Ballot: d.bound(next)})
+		if bound := d.bound(next); !bound.IsZero() {
+			n.trace(Event{Action: ActSendLoss, Instance: next, Ballot: bound})
+			for _, seat := range n.identity.otherVoters {
+				n.send(seat, &Loss{Instance: next, Ballot: bound})
 			}
 		}
 	}
@@ -289,6 +292,7 @@ func (n *Node) onLoss(m *Loss) {
 		n.noteUndecided(m.Instance, 0)
 		return
 	}
+	n.trace(Event{Action: ActHearLoss, Instance: m.Instance, Ballot: m.Ballot})
 	n.take(&Entry{Instance: m.Instance, Ballot: own.ballot, Value: own.value})
 }
 

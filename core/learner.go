@@ -365,6 +365,9 @@ func (n *Node) appendChosen(e *Entry) bool {
 		n.append(Record{Kind: RecordAccepted, Instance: e.Instance, Ballot: n.acceptor.damage.mendedBallot(e), Bytes: e.Value})
 	}
 	n.take(e)
+	if b := n.acceptor.damage.mendedBallot(e); b != e.Ballot {
+		n.trace(Event{Action: ActMend, Instance: e.Instance, Ballot: b})
+	}
 	return true
 }
 

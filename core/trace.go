@@ -18,6 +18,10 @@ type Event struct {
 	// Period is the lease period. For ActRestart, it is the recovered
 	// HardState.LongestLease.
 	Period time.Duration
+	// Chosen and BatchLost describe a corrupt log, for ActRestart. Chosen is Restored.Chosen, and BatchLost
+	// reports that a voter has lost a batch with unknown contents.
+	Chosen    Instance
+	BatchLost bool
 	// Promised, Commit and Role are the node's state after the action.
 	Promised Ballot
 	Commit   Instance
@@ -61,6 +65,13 @@ const (
 	ActDrop   // a master that stepped down dropped its own lease grant
 	ActSwitch // the node entered the epoch that starts at Event.Instance
 
+	// These are the steps of the repair of a corrupt log. ActSalvage and ActHearLoss precede the ActTake of their
+	// entry, and ActMend follows it.
+	ActSalvage  // a chosen entry was read from the node's own log
+	ActSendLoss // the node has reported the loss of a chosen entry whose ballot was at most Event.Ballot
+	ActHearLoss // a peer's loss with the bound Event.Ballot has shown that the node's entry is chosen
+	ActMend     // a chosen entry was stored with Event.Ballot, the ballot of the lost entry that it replaces
+
 	// These are the steps of a read that uses a read index. Package replica reports most of them, without the
 	// node's state.
 	ActAwaitIndex      // a read has arrived and waits for the response to the request Event.Round
@@ -72,12 +83,16 @@ const (
 	ActAnswerConfirmed // like ActAnswerIndex, but after the confirmation of a quorum
 )
 
+// IsRepair reports whether the action is a step of the repair of a corrupt log.
+func (a Action) IsRepair() bool { return ActSalvage <= a && a <= ActMend }
+
 // IsRead reports whether the action is a step of a read that uses a read index.
 func (a Action) IsRead() bool { return a >= ActAwaitIndex }
 
 var actionNames = [...]string{"", "Start", "Promise", "Master", "Propose", "Accept", "Sync", "Commit",
 	"Learn", "CatchUp", "LeaseReq", "Grant", "Hold", "StepDown", "Genesis", "Adopt", "Restart",
 	"Install", "Release", "HandOver", "Setting", "Follow", "Take", "Held", "Drop", "Switch",
+	"Salvage", "SendLoss", "HearLoss", "Mend",
 	"AwaitIndex", "AskIndex", "AnswerIndex", "UseIndex", "AwaitVoters", "Confirm", "AnswerConfirmed"}
 
 // String returns the name of the action as it appears in traces. tla/DESIGN.md maps these names to
@@ -113,6 +128,8 @@ func (n *Node) Restarted() []Event {
 	e.Round = uint64(n.lease.longestPeriod)
 	events := []Event{e}
 	events[0].GrantEnd = n.lease.quarantineEnd
+	events[0].Chosen = n.acceptor.damage.chosen
+	events[0].BatchLost = n.acceptor.damage.extentUnknown
 	// Take the epoch from the setting, which is available even if the node has a state machine but
 	// has lost its log.
 	events[0].Instance = n.locality.setting.Members.Epoch

@@ -1,7 +1,7 @@
 ------------------------------ MODULE TLogProof ------------------------------
 (* The replication protocol of package core, with crashes, unsynced writes,   *)
-(* lost log entries, snapshots, leases, membership changes, leadership        *)
-(* transfer and reads at followers.                                           *)
+(* lost log entries and their repair, snapshots, leases, membership changes,  *)
+(* leadership transfer and reads at followers.                                *)
 (*                                                                            *)
 (* "make prove" proves the theorems at the end of this module for any number  *)
 (* of nodes, ballots, instances and membership changes. Package model/proved  *)
@@ -51,7 +51,7 @@ VARIABLES
   promised, accepted, value, commit, epoch, candidate, master, barrier,
   diskPromise, diskEpoch, diskPeriod, diskBallot, snapshot,
   promiseMade, reportedCommit, reportedBallot, reportedValue, ballotEpoch, elected, electors,
-  proposal, unsyncedVote, vote, announced, sentEntry, sentValue, sentCommit,
+  proposal, unsyncedVote, vote, announced, sentEntry, sentValue, sentCommit, diskCommit, loss,
   clock, drifted, grant, grantEnd, leaseEnd, requested, unsentGrant, sentGrant, released,
   decided, chosen, lowest, decider, lastEpoch, epochEnd, voters, fence,
   asked, awaited, confirmed, readIndex, readFloor, leaseUsed, staleRead
@@ -107,12 +107,17 @@ VariableTypes ==
   /\ vote \in [Node -> [Ballot -> [Inst -> BOOLEAN]]]
   \* The highest commit index that the master has reached.
   /\ announced \in [Ballot -> Inst]
-  \* The value of the committed entry with that ballot and instance that a node has sent to a peer.
+  \* The value of the committed entry with that ballot and instance that a node has sent to a peer,
+  \* or that a repair has identified as chosen.
   /\ sentEntry \in [Ballot -> [Inst -> Value]]
   \* The value that a node has sent for the instance, as part of a snapshot.
   /\ sentValue \in [Inst -> Value]
   \* The instance up to which all values have been sent.
   /\ sentCommit \in Inst
+  \* The highest commit index that the node's log has recorded.
+  /\ diskCommit \in [Node -> Inst]
+  \* Whether a node has reported the loss of a chosen entry, with that bound on its ballot.
+  /\ loss \in [Inst -> [Ballot -> BOOLEAN]]
   \* The node's monotonic clock.
   /\ clock \in [Node -> Time]
   \* Whether the clocks have ever violated the bound on their drift.
@@ -174,7 +179,8 @@ promises == <<promiseMade, reports>>
 elections == <<barrier, elected, electors, fence>>
 phase1 == <<promises, ballotEpoch, elections>>
 phase2 == <<proposal, unsyncedVote, vote, announced>>
-catchUp == <<sentEntry, sentValue, sentCommit>>
+repair == <<diskCommit, loss>>
+catchUp == <<sentEntry, sentValue, sentCommit, repair>>
 grants == <<grant, grantEnd, unsentGrant>>
 clocks == <<clock, drifted>>
 leases == <<clocks, grants, leaseEnd, requested, sentGrant, released>>
@@ -211,6 +217,8 @@ Init ==
   /\ sentEntry = [b \in Ballot |-> [i \in Inst |-> 0]]
   /\ sentValue = [i \in Inst |-> 0]
   /\ sentCommit = 0
+  /\ diskCommit = [a \in Node |-> 0]
+  /\ loss = [i \in Inst |-> [b \in Ballot |-> FALSE]]
   /\ clock = [a \in Node |-> 0]
   /\ drifted = FALSE
   /\ grant = [a \in Node |-> 0]
@@ -462,19 +470,7 @@ Send(n, i) ==
   /\ sentEntry' = IF i > snapshot[n] THEN [sentEntry EXCEPT ![accepted[n][i]][i] = value[n][i]] ELSE sentEntry
   /\ sentValue' = [sentValue EXCEPT ![i] = value[n][i]]
   /\ sentCommit' = IF i = sentCommit + 1 THEN i ELSE sentCommit
-  /\ UNCHANGED <<promised, log, commit, epoch, role, hardState, diskLog, phase1, phase2, leases, history, reads>>
-
-Servable(b, i, v) == lowest[i] # 0 /\ lowest[i] <= b /\ v # 0 /\ proposal[b][i] = v
-
-(* Salvage: the repair of a corrupt log identifies the entry of ballot b as chosen for   *)
-(* instance i. No node can evaluate this guard, because it reads the history. The action *)
-(* is the assumption that a repair identifies only chosen entries.                       *)
-Salvage(b, i, v) ==
-  \* Rule salvages-unchosen: The entry was proposed in a ballot that has committed the instance, or in a later one.
-  /\ Servable(b, i, v)
-  /\ sentEntry' = [sentEntry EXCEPT ![b][i] = v]
-  /\ UNCHANGED <<promised, log, commit, epoch, role, hardState, diskLog, phase1, phase2, sentValue, sentCommit,
-                 leases, history, reads>>
+  /\ UNCHANGED <<promised, log, commit, epoch, role, hardState, diskLog, phase1, phase2, repair, leases, history, reads>>
 
 (* Take: the node commits a peer's entry of ballot b for instance i. If its own entry *)
 (* is intact and has a higher ballot, it keeps that ballot.                           *)
@@ -580,6 +576,74 @@ Restart(n, b, e, t, k, ballots, values, end) ==
   /\ unsentGrant' = [unsentGrant EXCEPT ![n] = [c \in Ballot |-> 0]]
   /\ UNCHANGED <<hardState, diskLog, reports, ballotEpoch, elections, proposal, vote, announced,
                  catchUp, clocks, leaseEnd, requested, sentGrant, released, history, reads>>
+
+------------------------------------------------------------------------------
+(* The repair of a corrupt log (core/damage.go). A restart can recover a lower commit index *)
+(* than the log has recorded. Salvage and HearLoss identify an entry as chosen, after which *)
+(* Take commits it. No guard reads the history of the chosen values.                        *)
+
+Intact(n, i) == i > commit[n] /\ value[n][i] # 0
+Recorded(n, i) == i > commit[n] /\ i <= diskCommit[n]
+
+(* RecordCommit: the node's log durably records the commit index k. *)
+RecordCommit(n, k) ==
+  LET durable == [i \in Inst |-> IF i > diskCommit[n] /\ i <= k THEN Max(diskBallot[n][i], accepted[n][i]) ELSE diskBallot[n][i]] IN
+  \* Rule records-uncommitted: The node has committed the instance.
+  /\ k <= commit[n]
+  /\ diskCommit' = [diskCommit EXCEPT ![n] = Max(diskCommit[n], k)]
+  \* Rule header-claims-more: The entries up to that instance are durable no later than the record.
+  /\ diskBallot' = [diskBallot EXCEPT ![n] = durable]
+  /\ UNCHANGED <<promised, log, commit, epoch, role, hardState, snapshot, phase1, phase2,
+                 sentEntry, sentValue, sentCommit, loss, leases, history, reads>>
+
+(* Salvage: the node reads the entry of ballot b for instance i from its own corrupt log, and *)
+(* identifies it as chosen. The last two rules make the same assumption about the disk as     *)
+(* those of Restart.                                                                          *)
+Salvage(n, b, i, v) ==
+  \* Rule salvages-unchosen: The instance is above the commit index, and the log has recorded it as committed.
+  /\ Recorded(n, i)
+  \* Rule salvages-superseded: The log has not synced an entry of a higher ballot for the instance.
+  /\ b >= diskBallot[n][i]
+  \* Rule salvages-corrupt: The entry is intact, so it was proposed in its ballot.
+  /\ v # 0 /\ proposal[b][i] = v
+  /\ sentEntry' = [sentEntry EXCEPT ![b][i] = v]
+  /\ UNCHANGED <<promised, log, commit, epoch, role, hardState, diskLog, phase1, phase2,
+                 sentValue, sentCommit, repair, leases, history, reads>>
+
+(* SendLoss: the node reports that it has lost a chosen entry whose ballot was at most b. *)
+SendLoss(n, i, b) ==
+  \* Rule loss-unchosen: The instance is above the commit index, and the log has recorded it as committed.
+  /\ Recorded(n, i)
+  \* Rule loss-bound-too-low: The bound is at least the ballot of the entry that the log had synced.
+  /\ b >= diskBallot[n][i]
+  /\ loss' = [loss EXCEPT ![i][b] = TRUE]
+  /\ UNCHANGED <<promised, log, commit, epoch, role, hardState, diskLog, phase1, phase2,
+                 sentEntry, sentValue, sentCommit, diskCommit, leases, history, reads>>
+
+(* HearLoss: the node identifies its own entry for instance i as chosen, because a peer has *)
+(* reported the loss of that instance with the bound b.                                     *)
+HearLoss(n, i, b) ==
+  \* Rule loss-unreported: A peer has reported the loss.
+  /\ loss[i][b]
+  \* Rule loss-own-entry-lost: The node has an intact entry for the instance above its commit index.
+  /\ Intact(n, i)
+  \* Rule loss-any-entry: The entry has at least the reported ballot, or the node is in every quorum of the instance.
+  /\ accepted[n][i] >= b \/ (InEpoch(epoch[n], i) /\ \A q \in QuorumsOf(epoch[n]) : n \in q)
+  /\ sentEntry' = [sentEntry EXCEPT ![accepted[n][i]][i] = value[n][i]]
+  /\ UNCHANGED <<promised, log, commit, epoch, role, hardState, diskLog, phase1, phase2,
+                 sentValue, sentCommit, repair, leases, history, reads>>
+
+(* Mend: the node stores the committed value of instance i with the ballot b of the lost *)
+(* entry that the value replaces.                                                        *)
+Mend(n, b, i) ==
+  \* Rule mends-uncommitted: The node has committed the instance.
+  /\ i <= commit[n]
+  \* Rule mend-lowers-ballot: The ballot is at least that of the committed entry.
+  /\ b >= accepted[n][i]
+  \* Rule mends-with-bound: The ballot is that of an actual entry for the instance, and not only an upper bound.
+  /\ proposal[b][i] # 0
+  /\ accepted' = [accepted EXCEPT ![n][i] = b]
+  /\ UNCHANGED <<promised, value, commit, epoch, role, hardState, diskLog, phase1, phase2, catchUp, leases, history, reads>>
 
 ------------------------------------------------------------------------------
 (* Leases. Readings of different clocks are never compared. *)
@@ -788,7 +852,6 @@ Next ==
   \/ \E n \in Node, i \in Inst, q \in SUBSET Node : Commit(n, i, q)
   \/ \E n \in Node, b \in Ballot, k \in Inst : LearnCommit(n, b, k)
   \/ \E n \in Node, i \in Inst : Send(n, i)
-  \/ \E b \in Ballot, i \in Inst, v \in Value : Salvage(b, i, v)
   \/ \E n \in Node, b \in Ballot, i \in Inst, v \in Value : Take(n, b, i, v)
   \/ \E n \in Node, k \in Inst : Collapse(n, k)
   \/ \E n \in Node, k \in Inst : Install(n, k)
@@ -797,6 +860,11 @@ Next ==
   \/ \E n \in Node, b \in Ballot, e \in Inst, t \in Time : SyncHardState(n, b, e, t)
   \/ \E n \in Node, b \in Ballot, e \in Inst, t \in Time, k \in Inst, ballots \in [Inst -> Ballot],
         values \in [Inst -> Value], end \in Time : Restart(n, b, e, t, k, ballots, values, end)
+  \/ \E n \in Node, k \in Inst : RecordCommit(n, k)
+  \/ \E n \in Node, b \in Ballot, i \in Inst, v \in Value : Salvage(n, b, i, v)
+  \/ \E n \in Node, i \in Inst, b \in Ballot : SendLoss(n, i, b)
+  \/ \E n \in Node, i \in Inst, b \in Ballot : HearLoss(n, i, b)
+  \/ \E n \in Node, b \in Ballot, i \in Inst : Mend(n, b, i)
   \/ \E now \in [Node -> Time] : Tick(now)
   \/ \E now \in [Node -> Time] : Jump(now)
   \/ \E n \in Node, t \in Time : LeaseRequest(n, t)
@@ -841,6 +909,16 @@ T_AcknowledgedKept == \A i \in Inst, b \in Ballot : Decided(i) =>
 (* claim that a copy survives, because Restart allows corruption to destroy all of them.     *)
 T_NoSilentLoss == \A i \in Inst : Decided(i) =>
   Blocked(ballotEpoch[lowest[i]], [a \in Node |-> i <= snapshot[a] \/ diskBallot[a][i] >= lowest[i]])
+
+(* The comparisons of values in core/branch.go find no conflict, so a conflict proves a fault outside  *)
+(* of this module, such as a rollback. A node compares a peer's chosen value with its own committed    *)
+(* value, with its entry of at least the same ballot, and with its entry of a master that has          *)
+(* committed the instance.                                                                             *)
+T_NoFalseConflict == \A n, m \in Node, b \in Ballot, i \in Inst :
+  /\ Committed(n, i) /\ Committed(m, i) => value[n][i] = value[m][i]
+  /\ Committed(n, i) /\ sentEntry[b][i] # 0 => value[n][i] = sentEntry[b][i]
+  /\ Intact(n, i) /\ sentEntry[b][i] # 0 /\ accepted[n][i] >= b => value[n][i] = sentEntry[b][i]
+  /\ Intact(n, i) /\ Committed(m, i) /\ i <= announced[accepted[n][i]] => value[n][i] = value[m][i]
 
 HoldsLease(n) == master[n] /\ leaseEnd[n] > clock[n] /\ ~Over(epoch[n])
 
@@ -972,6 +1050,8 @@ I_Announced == \A b \in Ballot, i \in Inst :
 (* Only decided instances are announced. *)
 I_AnnouncedDecided == \A b \in Ballot : announced[b] <= decided
 
+Servable(b, i, v) == lowest[i] # 0 /\ lowest[i] <= b /\ v # 0 /\ proposal[b][i] = v
+
 (* A node has committed the chosen values, and can send those in its log to a peer. *)
 I_Committed == \A n \in Node, i \in Inst : Committed(n, i) =>
   /\ value[n][i] = chosen[i]
@@ -979,6 +1059,13 @@ I_Committed == \A n \in Node, i \in Inst : Committed(n, i) =>
 
 (* Each entry that was sent to a peer has the chosen value, and was proposed in its ballot. *)
 I_SentEntries == \A b \in Ballot, i \in Inst : sentEntry[b][i] # 0 => Servable(b, i, sentEntry[b][i])
+
+(* Up to the recorded commit index, no entry on disk has a lower ballot than the one that committed its instance. *)
+I_Recorded == \A n \in Node, i \in Inst :
+  i > snapshot[n] /\ i <= diskCommit[n] => lowest[i] # 0 /\ diskBallot[n][i] >= lowest[i]
+
+(* The bound in a reported loss is at least the ballot that committed the instance. *)
+I_Loss == \A i \in Inst, b \in Ballot : loss[i][b] => lowest[i] # 0 /\ lowest[i] <= b
 
 (* A snapshot contains the chosen values. *)
 I_SentValues == \A i \in Inst : i > 0 /\ i <= sentCommit => sentValue[i] = chosen[i]

@@ -97,12 +97,17 @@ type State struct {
 	Vote Map[Map[Map[bool]]] // [Node -> [Ballot -> [Inst -> BOOLEAN]]]
 	// The highest commit index that the master has reached.
 	Announced Map[Inst] // [Ballot -> Inst]
-	// The value of the committed entry with that ballot and instance that a node has sent to a peer.
+	// The value of the committed entry with that ballot and instance that a node has sent to a peer,
+	// or that a repair has identified as chosen.
 	SentEntry Map[Map[Value]] // [Ballot -> [Inst -> Value]]
 	// The value that a node has sent for the instance, as part of a snapshot.
 	SentValue Map[Value] // [Inst -> Value]
 	// The instance up to which all values have been sent.
 	SentCommit Inst
+	// The highest commit index that the node's log has recorded.
+	DiskCommit Map[Inst] // [Node -> Inst]
+	// Whether a node has reported the loss of a chosen entry, with that bound on its ballot.
+	Loss Map[Map[bool]] // [Inst -> [Ballot -> BOOLEAN]]
 	// The node's monotonic clock.
 	Clock Map[Time] // [Node -> Time]
 	// Whether the clocks have ever violated the bound on their drift.
@@ -188,6 +193,8 @@ func (s *State) share() {
 	s.Announced.share()
 	s.SentEntry.share()
 	s.SentValue.share()
+	s.DiskCommit.share()
+	s.Loss.share()
 	s.Clock.share()
 	s.Grant.share()
 	s.GrantEnd.share()
@@ -264,71 +271,82 @@ var Rules = []*Rule{
 	34:  {Action: "LearnCommit", Names: []string{"accept-proves-previous"}, Text: "The master of the ballot has committed the instance."},
 	35:  {Action: "LearnCommit", Names: []string{"commit-older-ballot"}, Text: "Up to that instance, the node has intact entries of the same ballot."},
 	36:  {Action: "Send", Names: []string{"sends-uncommitted"}, Text: "The node has committed the instance."},
-	37:  {Action: "Salvage", Names: []string{"salvages-unchosen"}, Text: "The entry was proposed in a ballot that has committed the instance, or in a later one."},
-	38:  {Action: "Take", Names: []string{"master-catches-up"}, Text: "The node is not master."},
-	39:  {Action: "Take", Names: []string{"take-skips"}, Text: "The instance directly follows the commit index."},
-	40:  {Action: "Take", Names: []string{"takes-unchosen"}, Text: "A node has sent the entry as committed."},
-	41:  {Action: "Collapse", Names: []string{"collapse-too-far"}, Text: "The node has committed the instance."},
-	42:  {Action: "Install", Names: []string{"master-catches-up"}, Text: "The node is not master."},
-	43:  {Action: "Install", Names: []string{"snapshot-mislabelled"}, Text: "All instances up to that of the snapshot have been sent as committed."},
-	44:  {Action: "Switch", Names: []string{"ballot-goes-on"}, Text: "A node leaves its ballot before it enters another epoch."},
-	45:  {Action: "Switch", Names: []string{"switch-too-early"}, Text: "The node has committed all instances before the epoch."},
-	46:  {Action: "Switch", Names: []string{"switch-back"}, Text: "The epoch is not earlier than the node's."},
-	47:  {Action: "SyncEntry", Names: []string{"vote-unwritten"}, Text: "The node has written the entry since its last restart."},
-	48:  {Action: "SyncHardState", Names: []string{"syncs-unwritten"}, Text: "The node has reached that promise and that epoch."},
-	49:  {Action: "Restart", Names: []string{"install-forgets-promise"}, Text: "The recovered promise is at least the synced one, and the node has made it."},
-	50:  {Action: "Restart", Names: []string{"roll-not-written"}, Text: "The recovered epoch is at least the synced one, and the node has been in it."},
-	51:  {Action: "Restart", Names: []string{"period-lowered-early"}, Text: "The recovered lease period is not shorter than the node's grants require."},
-	52:  {Action: "Restart", Names: []string{"restart-commits"}, Text: "The node has committed the recovered commit index."},
-	53:  {Action: "Restart", Names: []string{"checkpoint-forgotten"}, Text: "The recovered commit index is at least that of the node's checkpoint."},
-	54:  {Action: "Restart", Names: []string{"held-cut-behind", "rewrite-drops-votes"}, Text: "Each synced entry is recovered, or is known to be lost."},
-	55:  {Action: "Restart", Names: []string{"corruption-unnoticed"}, Text: "Each intact entry was proposed in its ballot."},
-	56:  {Action: "Restart", Names: []string{"quarantine-skipped"}, Text: "The quarantine outlasts the recovered lease period."},
-	57:  {Action: "Tick", Names: []string{"clock-runs-backwards"}, Text: "No clock runs backwards."},
-	58:  {Action: "Tick", Names: []string{"clock-stops"}, Text: "No clock advances more than 4 % further than any other."},
-	59:  {Action: "LeaseRequest", Names: []string{"candidate-requests"}, Text: "The node is master."},
-	60:  {Action: "LeaseRequest", Names: []string{"lease-too-long"}, Text: "The lease ends at most one period after the request is sent."},
-	61:  {Action: "LeaseGrant", Names: []string{"grant-unrequested"}, Text: "The master of the ballot has sent the request."},
-	62:  {Action: "LeaseGrant", Names: []string{"grant-ignores-promise"}, Text: "The ballot is the one that the node has promised."},
-	63:  {Action: "LeaseGrant", Names: []string{"grant-before-switch"}, Text: "The node has entered the epoch of the ballot."},
-	64:  {Action: "LeaseGrant", Names: []string{"lease-ignores-drift", "grant-own-period"}, Text: "The grant outlasts the master's period in spite of clock drift."},
-	65:  {Action: "SendGrant", Names: []string{"grant-not-made"}, Text: "The node has granted the request since its last restart."},
-	66:  {Action: "SendGrant", Names: []string{"grant-not-durable"}, Text: "The promise of the ballot is on disk."},
-	67:  {Action: "SendGrant", Names: []string{"epoch-not-durable"}, Text: "The epoch of the ballot is on disk."},
-	68:  {Action: "SendGrant", Names: []string{"period-not-durable"}, Text: "The lease period is on disk, unless a later grant has replaced this one."},
-	69:  {Action: "LeaseHold", Names: []string{"lease-minority"}, Text: "The nodes are a quorum of the master's epoch."},
-	70:  {Action: "LeaseHold", Names: []string{"lease-rounds-mixed", "lease-from-ack"}, Text: "Each of them has sent a grant for a lease that lasts this long."},
-	71:  {Action: "HandOver", Names: []string{"releases-foreign-ballot"}, Text: "The node has been the master of the ballot."},
-	72:  {Action: "HandOver", Names: []string{"handover-keeps-lease"}, Text: "The node is no longer master."},
-	73:  {Action: "Release", Names: []string{"release-unannounced"}, Text: "The master has released the ballot."},
-	74:  {Action: "Release", Names: []string{"release-drops-any-grant"}, Text: "The grant is for that ballot, or for an earlier one of the same owner."},
-	75:  {Action: "Drop", Names: []string{"master-drops-grant"}, Text: "The node is not master."},
-	76:  {Action: "Drop", Names: []string{"drops-foreign-grant"}, Text: "The grant is for one of its own ballots."},
-	77:  {Action: "Read", Names: []string{"follower-reads"}, Text: "The node is master."},
-	78:  {Action: "Read", Names: []string{"reads-before-barrier"}, Text: "It has committed its barrier."},
-	79:  {Action: "Read", Names: []string{"lease-goes-on"}, Text: "The instance after its commit index belongs to its epoch."},
-	80:  {Action: "Read", Names: []string{"read-without-lease"}, Text: "Its lease has not expired."},
-	81:  {Action: "BeginRead", Names: []string{"read-joins-request"}, Text: "The process has not sent the request yet."},
-	82:  {Action: "AskReadIndex", Names: []string{"request-number-reused"}, Text: "The request has a higher number than all earlier ones of the process."},
-	83:  {Action: "AnswerReadIndex", Names: []string{"index-before-request"}, Text: "The process has sent the request."},
-	84:  {Action: "AnswerReadIndex", Names: []string{"follower-reads"}, Text: "The node is master."},
-	85:  {Action: "AnswerReadIndex", Names: []string{"reads-before-barrier"}, Text: "It has committed its barrier."},
-	86:  {Action: "AnswerReadIndex", Names: []string{"lease-goes-on"}, Text: "The instance after its commit index belongs to its epoch."},
-	87:  {Action: "AnswerReadIndex", Names: []string{"read-without-lease"}, Text: "Its lease has not expired."},
-	88:  {Action: "AnswerReadIndex", Names: []string{"index-too-low"}, Text: "The index is at least the master's commit index."},
-	89:  {Action: "AwaitVoters", Names: []string{"awaits-unsent"}, Text: "The process p has sent its request."},
-	90:  {Action: "AwaitVoters", Names: []string{"request-joins-round"}, Text: "The process m has not sent its request yet."},
-	91:  {Action: "Confirm", Names: []string{"confirms-unsent"}, Text: "The process has sent the request."},
-	92:  {Action: "Confirm", Names: []string{"confirm-ignores-promise"}, Text: "The node has promised no higher ballot."},
-	93:  {Action: "AnswerConfirmed", Names: []string{"index-before-request"}, Text: "The process has sent the request."},
-	94:  {Action: "AnswerConfirmed", Names: []string{"follower-reads"}, Text: "The node is master."},
-	95:  {Action: "AnswerConfirmed", Names: []string{"reads-before-barrier"}, Text: "It has committed its barrier."},
-	96:  {Action: "AnswerConfirmed", Names: []string{"lease-goes-on"}, Text: "The instance after its commit index belongs to its epoch."},
-	97:  {Action: "AnswerConfirmed", Names: []string{"confirmed-by-minority"}, Text: "The nodes are a quorum of the master's epoch."},
-	98:  {Action: "AnswerConfirmed", Names: []string{"stale-confirmation", "origin-confirms-any-ballot"}, Text: "Each of the others has confirmed the master's ballot after the request was sent."},
-	99:  {Action: "AnswerConfirmed", Names: []string{"index-too-low"}, Text: "The index is at least the master's commit index."},
-	100: {Action: "FinishRead", Names: []string{"index-of-older-request"}, Text: "A master has responded with the index to the read's request, or to a later one."},
-	101: {Action: "FinishRead", Names: []string{"read-before-index"}, Text: "The node has committed the index."},
+	37:  {Action: "Take", Names: []string{"master-catches-up"}, Text: "The node is not master."},
+	38:  {Action: "Take", Names: []string{"take-skips"}, Text: "The instance directly follows the commit index."},
+	39:  {Action: "Take", Names: []string{"takes-unchosen"}, Text: "A node has sent the entry as committed."},
+	40:  {Action: "Collapse", Names: []string{"collapse-too-far"}, Text: "The node has committed the instance."},
+	41:  {Action: "Install", Names: []string{"master-catches-up"}, Text: "The node is not master."},
+	42:  {Action: "Install", Names: []string{"snapshot-mislabelled"}, Text: "All instances up to that of the snapshot have been sent as committed."},
+	43:  {Action: "Switch", Names: []string{"ballot-goes-on"}, Text: "A node leaves its ballot before it enters another epoch."},
+	44:  {Action: "Switch", Names: []string{"switch-too-early"}, Text: "The node has committed all instances before the epoch."},
+	45:  {Action: "Switch", Names: []string{"switch-back"}, Text: "The epoch is not earlier than the node's."},
+	46:  {Action: "SyncEntry", Names: []string{"vote-unwritten"}, Text: "The node has written the entry since its last restart."},
+	47:  {Action: "SyncHardState", Names: []string{"syncs-unwritten"}, Text: "The node has reached that promise and that epoch."},
+	48:  {Action: "Restart", Names: []string{"install-forgets-promise"}, Text: "The recovered promise is at least the synced one, and the node has made it."},
+	49:  {Action: "Restart", Names: []string{"roll-not-written"}, Text: "The recovered epoch is at least the synced one, and the node has been in it."},
+	50:  {Action: "Restart", Names: []string{"period-lowered-early"}, Text: "The recovered lease period is not shorter than the node's grants require."},
+	51:  {Action: "Restart", Names: []string{"restart-commits"}, Text: "The node has committed the recovered commit index."},
+	52:  {Action: "Restart", Names: []string{"checkpoint-forgotten"}, Text: "The recovered commit index is at least that of the node's checkpoint."},
+	53:  {Action: "Restart", Names: []string{"held-cut-behind", "rewrite-drops-votes"}, Text: "Each synced entry is recovered, or is known to be lost."},
+	54:  {Action: "Restart", Names: []string{"corruption-unnoticed"}, Text: "Each intact entry was proposed in its ballot."},
+	55:  {Action: "Restart", Names: []string{"quarantine-skipped"}, Text: "The quarantine outlasts the recovered lease period."},
+	56:  {Action: "RecordCommit", Names: []string{"records-uncommitted"}, Text: "The node has committed the instance."},
+	57:  {Action: "Salvage", Names: []string{"salvages-unchosen"}, Text: "The instance is above the commit index, and the log has recorded it as committed."},
+	58:  {Action: "Salvage", Names: []string{"salvages-superseded"}, Text: "The log has not synced an entry of a higher ballot for the instance."},
+	59:  {Action: "Salvage", Names: []string{"salvages-corrupt"}, Text: "The entry is intact, so it was proposed in its ballot."},
+	60:  {Action: "SendLoss", Names: []string{"loss-unchosen"}, Text: "The instance is above the commit index, and the log has recorded it as committed."},
+	61:  {Action: "SendLoss", Names: []string{"loss-bound-too-low"}, Text: "The bound is at least the ballot of the entry that the log had synced."},
+	62:  {Action: "HearLoss", Names: []string{"loss-unreported"}, Text: "A peer has reported the loss."},
+	63:  {Action: "HearLoss", Names: []string{"loss-own-entry-lost"}, Text: "The node has an intact entry for the instance above its commit index."},
+	64:  {Action: "HearLoss", Names: []string{"loss-any-entry"}, Text: "The entry has at least the reported ballot, or the node is in every quorum of the instance."},
+	65:  {Action: "Mend", Names: []string{"mends-uncommitted"}, Text: "The node has committed the instance."},
+	66:  {Action: "Mend", Names: []string{"mend-lowers-ballot"}, Text: "The ballot is at least that of the committed entry."},
+	67:  {Action: "Mend", Names: []string{"mends-with-bound"}, Text: "The ballot is that of an actual entry for the instance, and not only an upper bound."},
+	68:  {Action: "Tick", Names: []string{"clock-runs-backwards"}, Text: "No clock runs backwards."},
+	69:  {Action: "Tick", Names: []string{"clock-stops"}, Text: "No clock advances more than 4 % further than any other."},
+	70:  {Action: "LeaseRequest", Names: []string{"candidate-requests"}, Text: "The node is master."},
+	71:  {Action: "LeaseRequest", Names: []string{"lease-too-long"}, Text: "The lease ends at most one period after the request is sent."},
+	72:  {Action: "LeaseGrant", Names: []string{"grant-unrequested"}, Text: "The master of the ballot has sent the request."},
+	73:  {Action: "LeaseGrant", Names: []string{"grant-ignores-promise"}, Text: "The ballot is the one that the node has promised."},
+	74:  {Action: "LeaseGrant", Names: []string{"grant-before-switch"}, Text: "The node has entered the epoch of the ballot."},
+	75:  {Action: "LeaseGrant", Names: []string{"lease-ignores-drift", "grant-own-period"}, Text: "The grant outlasts the master's period in spite of clock drift."},
+	76:  {Action: "SendGrant", Names: []string{"grant-not-made"}, Text: "The node has granted the request since its last restart."},
+	77:  {Action: "SendGrant", Names: []string{"grant-not-durable"}, Text: "The promise of the ballot is on disk."},
+	78:  {Action: "SendGrant", Names: []string{"epoch-not-durable"}, Text: "The epoch of the ballot is on disk."},
+	79:  {Action: "SendGrant", Names: []string{"period-not-durable"}, Text: "The lease period is on disk, unless a later grant has replaced this one."},
+	80:  {Action: "LeaseHold", Names: []string{"lease-minority"}, Text: "The nodes are a quorum of the master's epoch."},
+	81:  {Action: "LeaseHold", Names: []string{"lease-rounds-mixed", "lease-from-ack"}, Text: "Each of them has sent a grant for a lease that lasts this long."},
+	82:  {Action: "HandOver", Names: []string{"releases-foreign-ballot"}, Text: "The node has been the master of the ballot."},
+	83:  {Action: "HandOver", Names: []string{"handover-keeps-lease"}, Text: "The node is no longer master."},
+	84:  {Action: "Release", Names: []string{"release-unannounced"}, Text: "The master has released the ballot."},
+	85:  {Action: "Release", Names: []string{"release-drops-any-grant"}, Text: "The grant is for that ballot, or for an earlier one of the same owner."},
+	86:  {Action: "Drop", Names: []string{"master-drops-grant"}, Text: "The node is not master."},
+	87:  {Action: "Drop", Names: []string{"drops-foreign-grant"}, Text: "The grant is for one of its own ballots."},
+	88:  {Action: "Read", Names: []string{"follower-reads"}, Text: "The node is master."},
+	89:  {Action: "Read", Names: []string{"reads-before-barrier"}, Text: "It has committed its barrier."},
+	90:  {Action: "Read", Names: []string{"lease-goes-on"}, Text: "The instance after its commit index belongs to its epoch."},
+	91:  {Action: "Read", Names: []string{"read-without-lease"}, Text: "Its lease has not expired."},
+	92:  {Action: "BeginRead", Names: []string{"read-joins-request"}, Text: "The process has not sent the request yet."},
+	93:  {Action: "AskReadIndex", Names: []string{"request-number-reused"}, Text: "The request has a higher number than all earlier ones of the process."},
+	94:  {Action: "AnswerReadIndex", Names: []string{"index-before-request"}, Text: "The process has sent the request."},
+	95:  {Action: "AnswerReadIndex", Names: []string{"follower-reads"}, Text: "The node is master."},
+	96:  {Action: "AnswerReadIndex", Names: []string{"reads-before-barrier"}, Text: "It has committed its barrier."},
+	97:  {Action: "AnswerReadIndex", Names: []string{"lease-goes-on"}, Text: "The instance after its commit index belongs to its epoch."},
+	98:  {Action: "AnswerReadIndex", Names: []string{"read-without-lease"}, Text: "Its lease has not expired."},
+	99:  {Action: "AnswerReadIndex", Names: []string{"index-too-low"}, Text: "The index is at least the master's commit index."},
+	100: {Action: "AwaitVoters", Names: []string{"awaits-unsent"}, Text: "The process p has sent its request."},
+	101: {Action: "AwaitVoters", Names: []string{"request-joins-round"}, Text: "The process m has not sent its request yet."},
+	102: {Action: "Confirm", Names: []string{"confirms-unsent"}, Text: "The process has sent the request."},
+	103: {Action: "Confirm", Names: []string{"confirm-ignores-promise"}, Text: "The node has promised no higher ballot."},
+	104: {Action: "AnswerConfirmed", Names: []string{"index-before-request"}, Text: "The process has sent the request."},
+	105: {Action: "AnswerConfirmed", Names: []string{"follower-reads"}, Text: "The node is master."},
+	106: {Action: "AnswerConfirmed", Names: []string{"reads-before-barrier"}, Text: "It has committed its barrier."},
+	107: {Action: "AnswerConfirmed", Names: []string{"lease-goes-on"}, Text: "The instance after its commit index belongs to its epoch."},
+	108: {Action: "AnswerConfirmed", Names: []string{"confirmed-by-minority"}, Text: "The nodes are a quorum of the master's epoch."},
+	109: {Action: "AnswerConfirmed", Names: []string{"stale-confirmation", "origin-confirms-any-ballot"}, Text: "Each of the others has confirmed the master's ballot after the request was sent."},
+	110: {Action: "AnswerConfirmed", Names: []string{"index-too-low"}, Text: "The index is at least the master's commit index."},
+	111: {Action: "FinishRead", Names: []string{"index-of-older-request"}, Text: "A master has responded with the index to the read's request, or to a later one."},
+	112: {Action: "FinishRead", Names: []string{"read-before-index"}, Text: "The node has committed the index."},
 }
 
 // meanings holds the comment of each constant, variable and action.
@@ -362,9 +380,11 @@ var meanings = map[string]string{
 	"unsyncedVote":    "Whether the node has written the proposal since its last restart.",
 	"vote":            "Whether the node has synced the proposal, and so may have sent its vote.",
 	"announced":       "The highest commit index that the master has reached.",
-	"sentEntry":       "The value of the committed entry with that ballot and instance that a node has sent to a peer.",
+	"sentEntry":       "The value of the committed entry with that ballot and instance that a node has sent to a peer, or that a repair has identified as chosen.",
 	"sentValue":       "The value that a node has sent for the instance, as part of a snapshot.",
 	"sentCommit":      "The instance up to which all values have been sent.",
+	"diskCommit":      "The highest commit index that the node's log has recorded.",
+	"loss":            "Whether a node has reported the loss of a chosen entry, with that bound on its ballot.",
 	"clock":           "The node's monotonic clock.",
 	"drifted":         "Whether the clocks have ever violated the bound on their drift.",
 	"grant":           "The ballot to which the node has last granted a lease.",
@@ -399,7 +419,6 @@ var meanings = map[string]string{
 	"Commit":          "Commit: the master commits instance i with the votes of the nodes in q.",
 	"LearnCommit":     "LearnCommit: the node advances its commit index to k on the word of the master of ballot b.",
 	"Send":            "Send: the node sends the instance i of its state machine, which becomes part of a snapshot. If the entry is still in its log, it sends the entry as well.",
-	"Salvage":         "Salvage: the repair of a corrupt log identifies the entry of ballot b as chosen for instance i. No node can evaluate this guard, because it reads the history. The action is the assumption that a repair identifies only chosen entries.",
 	"Take":            "Take: the node commits a peer's entry of ballot b for instance i. If its own entry is intact and has a higher ballot, it keeps that ballot.",
 	"Collapse":        "Collapse: the node has a durable checkpoint of instance k, and deletes its log up to there.",
 	"Install":         "Install: the node replaces its state machine with a peer's durable snapshot of instance k.",
@@ -407,6 +426,11 @@ var meanings = map[string]string{
 	"SyncEntry":       "SyncEntry: the node's entry of ballot b for instance i becomes durable.",
 	"SyncHardState":   "SyncHardState: from now on, a restart recovers at least the promise b, the epoch e and the lease period t. Only a later grant can lower that period.",
 	"Restart":         "Restart: the node crashes and loses its memory. From its disk, it recovers the promise b, the epoch e, the lease period t, the commit index k, and the ballots and values of the entries after k. It may recover any of its unsynced writes, and any entry may be lost to corruption. Until the time end, it is in quarantine: it behaves as if it had granted a lease to b. These rules are also the assumption that a disk keeps what it has synced.",
+	"RecordCommit":    "RecordCommit: the node's log durably records the commit index k.",
+	"Salvage":         "Salvage: the node reads the entry of ballot b for instance i from its own corrupt log, and identifies it as chosen. The last two rules make the same assumption about the disk as those of Restart.",
+	"SendLoss":        "SendLoss: the node reports that it has lost a chosen entry whose ballot was at most b.",
+	"HearLoss":        "HearLoss: the node identifies its own entry for instance i as chosen, because a peer has reported the loss of that instance with the bound b.",
+	"Mend":            "Mend: the node stores the committed value of instance i with the ballot b of the lost entry that the value replaces.",
 	"Tick":            "Tick: time passes, and the clocks now have the given readings. Its guards are the bound on the drift of clocks. Only the theorems that exclude a Jump depend on them.",
 	"Jump":            "Jump: the clocks take any readings, for example because a machine was paused with its clock.",
 	"LeaseRequest":    "LeaseRequest: the master requests a lease that ends at the time t on its clock.",
@@ -1243,53 +1267,6 @@ func (a Send) Explain(s *State, rule *Rule, x *Explanation) {
 	}
 }
 
-// Salvage: the repair of a corrupt log identifies the entry of ballot b as chosen for instance i.
-// No node can evaluate this guard, because it reads the history. The action is the assumption that
-// a repair identifies only chosen entries.
-type Salvage struct {
-	B Ballot
-	I Inst
-	V Value
-}
-
-// Name implements [Action].
-func (Salvage) Name() string { return "Salvage" }
-
-// Check implements [Action].
-func (a Salvage) Check(s *State) *Rule {
-	// The entry was proposed in a ballot that has committed the instance, or in a later one.
-	if !((s.Lowest.At(a.I) != 0) && (s.Lowest.At(a.I) <= a.B) && (a.V != 0) && (s.Proposal.At(a.B).At(a.I) == a.V)) && s.Ignored != Rules[37] {
-		return Rules[37]
-	}
-	return nil
-}
-
-// Apply implements [Action].
-func (a Salvage) Apply(s *State) {
-	s.MentionBallot(a.B)
-	s.MentionInst(a.I)
-	s.SentEntry.Edit(a.B).Set(a.I, a.V)
-}
-
-// Explain implements [Action].
-func (a Salvage) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[37] {
-		if !((s.Lowest.At(a.I) != 0) && (s.Lowest.At(a.I) <= a.B) && (a.V != 0)) {
-			if !((s.Lowest.At(a.I) != 0) && (s.Lowest.At(a.I) <= a.B)) {
-				if !(s.Lowest.At(a.I) != 0) {
-					x.require(x.read("lowest", "Ballot", s.Lowest.At(a.I), x.read("i", "Inst", a.I)), "differ from", operand{sort: "", value: int64(0)})
-				} else {
-					x.require(x.read("b", "Ballot", a.B), "be at least", x.read("lowest", "Ballot", s.Lowest.At(a.I), x.read("i", "Inst", a.I)))
-				}
-			} else {
-				x.require(x.read("v", "Value", a.V), "differ from", operand{sort: "", value: int64(0)})
-			}
-		} else {
-			x.require(x.read("v", "Value", a.V), "be", x.read("proposal", "Value", s.Proposal.At(a.B).At(a.I), x.read("b", "Ballot", a.B), x.read("i", "Inst", a.I)))
-		}
-	}
-}
-
 // Take: the node commits a peer's entry of ballot b for instance i. If its own entry is intact and
 // has a higher ballot, it keeps that ballot.
 type Take struct {
@@ -1305,16 +1282,16 @@ func (Take) Name() string { return "Take" }
 // Check implements [Action].
 func (a Take) Check(s *State) *Rule {
 	// The node is not master.
-	if s.Master.At(a.N) && s.Ignored != Rules[38] {
-		return Rules[38]
+	if s.Master.At(a.N) && s.Ignored != Rules[37] {
+		return Rules[37]
 	}
 	// The instance directly follows the commit index.
-	if !(a.I == (s.Commit.At(a.N) + 1)) && s.Ignored != Rules[39] {
-		return Rules[39]
+	if !(a.I == (s.Commit.At(a.N) + 1)) && s.Ignored != Rules[38] {
+		return Rules[38]
 	}
 	// A node has sent the entry as committed.
-	if !((a.V != 0) && (s.SentEntry.At(a.B).At(a.I) == a.V)) && s.Ignored != Rules[40] {
-		return Rules[40]
+	if !((a.V != 0) && (s.SentEntry.At(a.B).At(a.I) == a.V)) && s.Ignored != Rules[39] {
+		return Rules[39]
 	}
 	return nil
 }
@@ -1337,13 +1314,13 @@ func (a Take) Apply(s *State) {
 
 // Explain implements [Action].
 func (a Take) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[38] {
+	if rule == Rules[37] {
 		x.require(x.read("master", "", s.Master.At(a.N), x.read("n", "Node", a.N)), "be", operand{value: false})
 	}
-	if rule == Rules[39] {
+	if rule == Rules[38] {
 		x.require(x.read("i", "Inst", a.I), "be", x.combine(x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)), "+", operand{sort: "", value: int64(1)}, s.Commit.At(a.N)+1))
 	}
-	if rule == Rules[40] {
+	if rule == Rules[39] {
 		if !(a.V != 0) {
 			x.require(x.read("v", "Value", a.V), "differ from", operand{sort: "", value: int64(0)})
 		} else {
@@ -1364,8 +1341,8 @@ func (Collapse) Name() string { return "Collapse" }
 // Check implements [Action].
 func (a Collapse) Check(s *State) *Rule {
 	// The node has committed the instance.
-	if !(a.K <= s.Commit.At(a.N)) && s.Ignored != Rules[41] {
-		return Rules[41]
+	if !(a.K <= s.Commit.At(a.N)) && s.Ignored != Rules[40] {
+		return Rules[40]
 	}
 	return nil
 }
@@ -1392,7 +1369,7 @@ func (a Collapse) Apply(s *State) {
 
 // Explain implements [Action].
 func (a Collapse) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[41] {
+	if rule == Rules[40] {
 		x.require(x.read("k", "Inst", a.K), "be at most", x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)))
 	}
 }
@@ -1409,12 +1386,12 @@ func (Install) Name() string { return "Install" }
 // Check implements [Action].
 func (a Install) Check(s *State) *Rule {
 	// The node is not master.
-	if s.Master.At(a.N) && s.Ignored != Rules[42] {
-		return Rules[42]
+	if s.Master.At(a.N) && s.Ignored != Rules[41] {
+		return Rules[41]
 	}
 	// All instances up to that of the snapshot have been sent as committed.
-	if !(a.K <= s.SentCommit) && s.Ignored != Rules[43] {
-		return Rules[43]
+	if !(a.K <= s.SentCommit) && s.Ignored != Rules[42] {
+		return Rules[42]
 	}
 	return nil
 }
@@ -1449,10 +1426,10 @@ func (a Install) Apply(s *State) {
 
 // Explain implements [Action].
 func (a Install) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[42] {
+	if rule == Rules[41] {
 		x.require(x.read("master", "", s.Master.At(a.N), x.read("n", "Node", a.N)), "be", operand{value: false})
 	}
-	if rule == Rules[43] {
+	if rule == Rules[42] {
 		x.require(x.read("k", "Inst", a.K), "be at most", x.read("sentCommit", "Inst", s.SentCommit))
 	}
 }
@@ -1469,16 +1446,16 @@ func (Switch) Name() string { return "Switch" }
 // Check implements [Action].
 func (a Switch) Check(s *State) *Rule {
 	// A node leaves its ballot before it enters another epoch.
-	if !(!s.Candidate.At(a.N) && !s.Master.At(a.N)) && s.Ignored != Rules[44] {
-		return Rules[44]
+	if !(!s.Candidate.At(a.N) && !s.Master.At(a.N)) && s.Ignored != Rules[43] {
+		return Rules[43]
 	}
 	// The node has committed all instances before the epoch.
-	if !(((a.E == s.LastEpoch) || (s.EpochEnd.At(a.E) != 0)) && (a.E <= (s.Commit.At(a.N) + 1))) && s.Ignored != Rules[45] {
-		return Rules[45]
+	if !(((a.E == s.LastEpoch) || (s.EpochEnd.At(a.E) != 0)) && (a.E <= (s.Commit.At(a.N) + 1))) && s.Ignored != Rules[44] {
+		return Rules[44]
 	}
 	// The epoch is not earlier than the node's.
-	if !(a.E >= s.Epoch.At(a.N)) && s.Ignored != Rules[46] {
-		return Rules[46]
+	if !(a.E >= s.Epoch.At(a.N)) && s.Ignored != Rules[45] {
+		return Rules[45]
 	}
 	return nil
 }
@@ -1492,14 +1469,14 @@ func (a Switch) Apply(s *State) {
 
 // Explain implements [Action].
 func (a Switch) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[44] {
+	if rule == Rules[43] {
 		if s.Candidate.At(a.N) {
 			x.require(x.read("candidate", "", s.Candidate.At(a.N), x.read("n", "Node", a.N)), "be", operand{value: false})
 		} else {
 			x.require(x.read("master", "", s.Master.At(a.N), x.read("n", "Node", a.N)), "be", operand{value: false})
 		}
 	}
-	if rule == Rules[45] {
+	if rule == Rules[44] {
 		if !((a.E == s.LastEpoch) || (s.EpochEnd.At(a.E) != 0)) {
 			x.require(x.read("e", "Inst", a.E), "be", x.read("lastEpoch", "Inst", s.LastEpoch))
 			x.require(x.read("epochEnd", "Inst", s.EpochEnd.At(a.E), x.read("e", "Inst", a.E)), "differ from", operand{sort: "", value: int64(0)})
@@ -1507,7 +1484,7 @@ func (a Switch) Explain(s *State, rule *Rule, x *Explanation) {
 			x.require(x.read("e", "Inst", a.E), "be at most", x.combine(x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)), "+", operand{sort: "", value: int64(1)}, s.Commit.At(a.N)+1))
 		}
 	}
-	if rule == Rules[46] {
+	if rule == Rules[45] {
 		x.require(x.read("e", "Inst", a.E), "be at least", x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N)))
 	}
 }
@@ -1525,8 +1502,8 @@ func (SyncEntry) Name() string { return "SyncEntry" }
 // Check implements [Action].
 func (a SyncEntry) Check(s *State) *Rule {
 	// The node has written the entry since its last restart.
-	if !s.UnsyncedVote.At(a.N).At(a.B).At(a.I) && s.Ignored != Rules[47] {
-		return Rules[47]
+	if !s.UnsyncedVote.At(a.N).At(a.B).At(a.I) && s.Ignored != Rules[46] {
+		return Rules[46]
 	}
 	return nil
 }
@@ -1543,7 +1520,7 @@ func (a SyncEntry) Apply(s *State) {
 
 // Explain implements [Action].
 func (a SyncEntry) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[47] {
+	if rule == Rules[46] {
 		x.require(x.read("unsyncedVote", "", s.UnsyncedVote.At(a.N).At(a.B).At(a.I), x.read("n", "Node", a.N), x.read("b", "Ballot", a.B), x.read("i", "Inst", a.I)), "be", operand{value: true})
 	}
 }
@@ -1563,8 +1540,8 @@ func (SyncHardState) Name() string { return "SyncHardState" }
 // Check implements [Action].
 func (a SyncHardState) Check(s *State) *Rule {
 	// The node has reached that promise and that epoch.
-	if !((a.B <= s.Promised.At(a.N)) && (a.E <= s.Epoch.At(a.N))) && s.Ignored != Rules[48] {
-		return Rules[48]
+	if !((a.B <= s.Promised.At(a.N)) && (a.E <= s.Epoch.At(a.N))) && s.Ignored != Rules[47] {
+		return Rules[47]
 	}
 	return nil
 }
@@ -1584,7 +1561,7 @@ func (a SyncHardState) Apply(s *State) {
 
 // Explain implements [Action].
 func (a SyncHardState) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[48] {
+	if rule == Rules[47] {
 		if !(a.B <= s.Promised.At(a.N)) {
 			x.require(x.read("b", "Ballot", a.B), "be at most", x.read("promised", "Ballot", s.Promised.At(a.N), x.read("n", "Node", a.N)))
 		} else {
@@ -1615,42 +1592,42 @@ func (Restart) Name() string { return "Restart" }
 // Check implements [Action].
 func (a Restart) Check(s *State) *Rule {
 	// The recovered promise is at least the synced one, and the node has made it.
-	if !((s.DiskPromise.At(a.N) <= a.B) && (a.B <= s.Promised.At(a.N))) && s.Ignored != Rules[49] {
-		return Rules[49]
+	if !((s.DiskPromise.At(a.N) <= a.B) && (a.B <= s.Promised.At(a.N))) && s.Ignored != Rules[48] {
+		return Rules[48]
 	}
 	// The recovered epoch is at least the synced one, and the node has been in it.
-	if !((s.DiskEpoch.At(a.N) <= a.E) && (a.E <= s.Epoch.At(a.N)) && ((a.E == s.LastEpoch) || (s.EpochEnd.At(a.E) != 0))) && s.Ignored != Rules[50] {
-		return Rules[50]
+	if !((s.DiskEpoch.At(a.N) <= a.E) && (a.E <= s.Epoch.At(a.N)) && ((a.E == s.LastEpoch) || (s.EpochEnd.At(a.E) != 0))) && s.Ignored != Rules[49] {
+		return Rules[49]
 	}
 	// The recovered lease period is not shorter than the node's grants require.
-	if !(a.T >= s.DiskPeriod.At(a.N)) && s.Ignored != Rules[51] {
-		return Rules[51]
+	if !(a.T >= s.DiskPeriod.At(a.N)) && s.Ignored != Rules[50] {
+		return Rules[50]
 	}
 	// The node has committed the recovered commit index.
-	if !(a.K <= s.Commit.At(a.N)) && s.Ignored != Rules[52] {
-		return Rules[52]
+	if !(a.K <= s.Commit.At(a.N)) && s.Ignored != Rules[51] {
+		return Rules[51]
 	}
 	// The recovered commit index is at least that of the node's checkpoint.
-	if !(a.K >= s.Snapshot.At(a.N)) && s.Ignored != Rules[53] {
-		return Rules[53]
+	if !(a.K >= s.Snapshot.At(a.N)) && s.Ignored != Rules[52] {
+		return Rules[52]
 	}
 	// Each synced entry is recovered, or is known to be lost.
 	if !a.allInst(s, a.K+1, noHigh, func(i1 Inst) bool {
 		return !(i1 > a.K) ||
 			(a.Ballots.At(i1) >= s.DiskBallot.At(a.N).At(i1))
-	}) && s.Ignored != Rules[54] {
-		return Rules[54]
+	}) && s.Ignored != Rules[53] {
+		return Rules[53]
 	}
 	// Each intact entry was proposed in its ballot.
 	if !a.allInst(s, a.K+1, noHigh, func(i2 Inst) bool {
 		return !((i2 > a.K) && (a.Values.At(i2) != 0)) ||
 			(s.Proposal.At(a.Ballots.At(i2)).At(i2) == a.Values.At(i2))
-	}) && s.Ignored != Rules[55] {
-		return Rules[55]
+	}) && s.Ignored != Rules[54] {
+		return Rules[54]
 	}
 	// The quarantine outlasts the recovered lease period.
-	if !((25 * (a.End - s.Clock.At(a.N))) >= (26 * a.T)) && s.Ignored != Rules[56] {
-		return Rules[56]
+	if !((25 * (a.End - s.Clock.At(a.N))) >= (26 * a.T)) && s.Ignored != Rules[55] {
+		return Rules[55]
 	}
 	return nil
 }
@@ -1703,14 +1680,14 @@ func (a Restart) Apply(s *State) {
 
 // Explain implements [Action].
 func (a Restart) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[49] {
+	if rule == Rules[48] {
 		if !(s.DiskPromise.At(a.N) <= a.B) {
 			x.require(x.read("b", "Ballot", a.B), "be at least", x.read("diskPromise", "Ballot", s.DiskPromise.At(a.N), x.read("n", "Node", a.N)))
 		} else {
 			x.require(x.read("b", "Ballot", a.B), "be at most", x.read("promised", "Ballot", s.Promised.At(a.N), x.read("n", "Node", a.N)))
 		}
 	}
-	if rule == Rules[50] {
+	if rule == Rules[49] {
 		if !((s.DiskEpoch.At(a.N) <= a.E) && (a.E <= s.Epoch.At(a.N))) {
 			if !(s.DiskEpoch.At(a.N) <= a.E) {
 				x.require(x.read("e", "Inst", a.E), "be at least", x.read("diskEpoch", "Inst", s.DiskEpoch.At(a.N), x.read("n", "Node", a.N)))
@@ -1722,16 +1699,16 @@ func (a Restart) Explain(s *State, rule *Rule, x *Explanation) {
 			x.require(x.read("epochEnd", "Inst", s.EpochEnd.At(a.E), x.read("e", "Inst", a.E)), "differ from", operand{sort: "", value: int64(0)})
 		}
 	}
-	if rule == Rules[51] {
+	if rule == Rules[50] {
 		x.require(x.read("t", "Time", a.T), "be at least", x.read("diskPeriod", "Time", s.DiskPeriod.At(a.N), x.read("n", "Node", a.N)))
 	}
-	if rule == Rules[52] {
+	if rule == Rules[51] {
 		x.require(x.read("k", "Inst", a.K), "be at most", x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)))
 	}
-	if rule == Rules[53] {
+	if rule == Rules[52] {
 		x.require(x.read("k", "Inst", a.K), "be at least", x.read("snapshot", "Inst", s.Snapshot.At(a.N), x.read("n", "Node", a.N)))
 	}
-	if rule == Rules[54] {
+	if rule == Rules[53] {
 		_ = a.allInst(s, a.K+1, noHigh, func(i5 Inst) bool {
 			return !(i5 > a.K) ||
 				((a.Ballots.At(i5) >= s.DiskBallot.At(a.N).At(i5)) ||
@@ -1744,7 +1721,7 @@ func (a Restart) Explain(s *State, rule *Rule, x *Explanation) {
 					}())
 		})
 	}
-	if rule == Rules[55] {
+	if rule == Rules[54] {
 		_ = a.allInst(s, a.K+1, noHigh, func(i6 Inst) bool {
 			return !((i6 > a.K) && (a.Values.At(i6) != 0)) ||
 				((s.Proposal.At(a.Ballots.At(i6)).At(i6) == a.Values.At(i6)) ||
@@ -1758,7 +1735,7 @@ func (a Restart) Explain(s *State, rule *Rule, x *Explanation) {
 					}())
 		})
 	}
-	if rule == Rules[56] {
+	if rule == Rules[55] {
 		x.require(x.combine(x.read("end", "Time", a.End), "-", x.read("clock", "Time", s.Clock.At(a.N), x.read("n", "Node", a.N)), a.End-s.Clock.At(a.N)), "be at least", x.combine(x.combine(operand{sort: "", value: int64(26)}, "*", x.read("t", "Time", a.T), 26*a.T), "/", operand{sort: "", value: int64(25)}, (26*a.T)/25))
 	}
 }
@@ -1783,6 +1760,271 @@ func (a Restart) allInst(s *State, low, high int64, holds func(int64) bool) bool
 	return allMentioned(s.mentionedInst, nil, low, high, holds)
 }
 
+// RecordCommit: the node's log durably records the commit index k.
+type RecordCommit struct {
+	N Node
+	K Inst
+}
+
+// Name implements [Action].
+func (RecordCommit) Name() string { return "RecordCommit" }
+
+// Check implements [Action].
+func (a RecordCommit) Check(s *State) *Rule {
+	// The node has committed the instance.
+	if !(a.K <= s.Commit.At(a.N)) && s.Ignored != Rules[56] {
+		return Rules[56]
+	}
+	return nil
+}
+
+// Apply implements [Action].
+func (a RecordCommit) Apply(s *State) {
+	s.MentionInst(a.K)
+	s.MentionNode(a.N)
+	x1 := max(s.DiskCommit.At(a.N), a.K)
+	x2 := tabulate(func(from1 int64) int64 {
+		return min(s.Accepted.At(a.N).next(max(s.DiskCommit.At(a.N)+1, from1)), s.DiskBallot.At(a.N).next(max(s.DiskCommit.At(a.N)+1, from1)), s.DiskBallot.At(a.N).next(from1))
+	}, func(i1 Inst) Ballot {
+		return choose[Ballot]((i1 > s.DiskCommit.At(a.N)) && (i1 <= a.K), max(s.DiskBallot.At(a.N).At(i1), s.Accepted.At(a.N).At(i1)), s.DiskBallot.At(a.N).At(i1))
+	})
+	s.DiskCommit.Set(a.N, x1)
+	*s.DiskBallot.Edit(a.N) = x2
+}
+
+// Explain implements [Action].
+func (a RecordCommit) Explain(s *State, rule *Rule, x *Explanation) {
+	if rule == Rules[56] {
+		x.require(x.read("k", "Inst", a.K), "be at most", x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)))
+	}
+}
+
+// Salvage: the node reads the entry of ballot b for instance i from its own corrupt log, and
+// identifies it as chosen. The last two rules make the same assumption about the disk as those of
+// Restart.
+type Salvage struct {
+	N Node
+	B Ballot
+	I Inst
+	V Value
+}
+
+// Name implements [Action].
+func (Salvage) Name() string { return "Salvage" }
+
+// Check implements [Action].
+func (a Salvage) Check(s *State) *Rule {
+	// The instance is above the commit index, and the log has recorded it as committed.
+	if !((a.I > s.Commit.At(a.N)) && (a.I <= s.DiskCommit.At(a.N))) && s.Ignored != Rules[57] {
+		return Rules[57]
+	}
+	// The log has not synced an entry of a higher ballot for the instance.
+	if !(a.B >= s.DiskBallot.At(a.N).At(a.I)) && s.Ignored != Rules[58] {
+		return Rules[58]
+	}
+	// The entry is intact, so it was proposed in its ballot.
+	if !((a.V != 0) && (s.Proposal.At(a.B).At(a.I) == a.V)) && s.Ignored != Rules[59] {
+		return Rules[59]
+	}
+	return nil
+}
+
+// Apply implements [Action].
+func (a Salvage) Apply(s *State) {
+	s.MentionBallot(a.B)
+	s.MentionInst(a.I)
+	s.MentionNode(a.N)
+	s.SentEntry.Edit(a.B).Set(a.I, a.V)
+}
+
+// Explain implements [Action].
+func (a Salvage) Explain(s *State, rule *Rule, x *Explanation) {
+	if rule == Rules[57] {
+		if !(a.I > s.Commit.At(a.N)) {
+			x.require(x.read("i", "Inst", a.I), "be above", x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)))
+		} else {
+			x.require(x.read("i", "Inst", a.I), "be at most", x.read("diskCommit", "Inst", s.DiskCommit.At(a.N), x.read("n", "Node", a.N)))
+		}
+	}
+	if rule == Rules[58] {
+		x.require(x.read("b", "Ballot", a.B), "be at least", x.read("diskBallot", "Ballot", s.DiskBallot.At(a.N).At(a.I), x.read("n", "Node", a.N), x.read("i", "Inst", a.I)))
+	}
+	if rule == Rules[59] {
+		if !(a.V != 0) {
+			x.require(x.read("v", "Value", a.V), "differ from", operand{sort: "", value: int64(0)})
+		} else {
+			x.require(x.read("v", "Value", a.V), "be", x.read("proposal", "Value", s.Proposal.At(a.B).At(a.I), x.read("b", "Ballot", a.B), x.read("i", "Inst", a.I)))
+		}
+	}
+}
+
+// SendLoss: the node reports that it has lost a chosen entry whose ballot was at most b.
+type SendLoss struct {
+	N Node
+	I Inst
+	B Ballot
+}
+
+// Name implements [Action].
+func (SendLoss) Name() string { return "SendLoss" }
+
+// Check implements [Action].
+func (a SendLoss) Check(s *State) *Rule {
+	// The instance is above the commit index, and the log has recorded it as committed.
+	if !((a.I > s.Commit.At(a.N)) && (a.I <= s.DiskCommit.At(a.N))) && s.Ignored != Rules[60] {
+		return Rules[60]
+	}
+	// The bound is at least the ballot of the entry that the log had synced.
+	if !(a.B >= s.DiskBallot.At(a.N).At(a.I)) && s.Ignored != Rules[61] {
+		return Rules[61]
+	}
+	return nil
+}
+
+// Apply implements [Action].
+func (a SendLoss) Apply(s *State) {
+	s.MentionBallot(a.B)
+	s.MentionInst(a.I)
+	s.MentionNode(a.N)
+	s.Loss.Edit(a.I).Set(a.B, true)
+}
+
+// Explain implements [Action].
+func (a SendLoss) Explain(s *State, rule *Rule, x *Explanation) {
+	if rule == Rules[60] {
+		if !(a.I > s.Commit.At(a.N)) {
+			x.require(x.read("i", "Inst", a.I), "be above", x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)))
+		} else {
+			x.require(x.read("i", "Inst", a.I), "be at most", x.read("diskCommit", "Inst", s.DiskCommit.At(a.N), x.read("n", "Node", a.N)))
+		}
+	}
+	if rule == Rules[61] {
+		x.require(x.read("b", "Ballot", a.B), "be at least", x.read("diskBallot", "Ballot", s.DiskBallot.At(a.N).At(a.I), x.read("n", "Node", a.N), x.read("i", "Inst", a.I)))
+	}
+}
+
+// HearLoss: the node identifies its own entry for instance i as chosen, because a peer has
+// reported the loss of that instance with the bound b.
+type HearLoss struct {
+	N Node
+	I Inst
+	B Ballot
+}
+
+// Name implements [Action].
+func (HearLoss) Name() string { return "HearLoss" }
+
+// Check implements [Action].
+func (a HearLoss) Check(s *State) *Rule {
+	// A peer has reported the loss.
+	if !s.Loss.At(a.I).At(a.B) && s.Ignored != Rules[62] {
+		return Rules[62]
+	}
+	// The node has an intact entry for the instance above its commit index.
+	if !((a.I > s.Commit.At(a.N)) && (s.Value.At(a.N).At(a.I) != 0)) && s.Ignored != Rules[63] {
+		return Rules[63]
+	}
+	// The entry has at least the reported ballot, or the node is in every quorum of the instance.
+	if !((s.Accepted.At(a.N).At(a.I) >= a.B) || ((s.Epoch.At(a.N) <= a.I) && ((s.EpochEnd.At(s.Epoch.At(a.N)) == 0) || (a.I < s.EpochEnd.At(s.Epoch.At(a.N)))) && allOf(s.Constants.Quorums(s.Voters.At(s.Epoch.At(a.N))), func(q1 NodeSet) bool {
+		return q1.Has(a.N)
+	}))) && s.Ignored != Rules[64] {
+		return Rules[64]
+	}
+	return nil
+}
+
+// Apply implements [Action].
+func (a HearLoss) Apply(s *State) {
+	s.MentionBallot(a.B)
+	s.MentionInst(a.I)
+	s.MentionNode(a.N)
+	x1 := s.Accepted.At(a.N).At(a.I)
+	x2 := s.Value.At(a.N).At(a.I)
+	s.SentEntry.Edit(x1).Set(a.I, x2)
+}
+
+// Explain implements [Action].
+func (a HearLoss) Explain(s *State, rule *Rule, x *Explanation) {
+	if rule == Rules[62] {
+		x.require(x.read("loss", "", s.Loss.At(a.I).At(a.B), x.read("i", "Inst", a.I), x.read("b", "Ballot", a.B)), "be", operand{value: true})
+	}
+	if rule == Rules[63] {
+		if !(a.I > s.Commit.At(a.N)) {
+			x.require(x.read("i", "Inst", a.I), "be above", x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)))
+		} else {
+			x.require(x.read("value", "Value", s.Value.At(a.N).At(a.I), x.read("n", "Node", a.N), x.read("i", "Inst", a.I)), "differ from", operand{sort: "", value: int64(0)})
+		}
+	}
+	if rule == Rules[64] {
+		x.require(x.read("b", "Ballot", a.B), "be at most", x.read("accepted", "Ballot", s.Accepted.At(a.N).At(a.I), x.read("n", "Node", a.N), x.read("i", "Inst", a.I)))
+		if !((s.Epoch.At(a.N) <= a.I) && ((s.EpochEnd.At(s.Epoch.At(a.N)) == 0) || (a.I < s.EpochEnd.At(s.Epoch.At(a.N))))) {
+			if !(s.Epoch.At(a.N) <= a.I) {
+				x.require(x.read("i", "Inst", a.I), "be at least", x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N)))
+			} else {
+				x.require(x.read("epochEnd", "Inst", s.EpochEnd.At(s.Epoch.At(a.N)), x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N))), "be", operand{sort: "", value: int64(0)})
+				x.require(x.read("i", "Inst", a.I), "be below", x.read("epochEnd", "Inst", s.EpochEnd.At(s.Epoch.At(a.N)), x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N))))
+			}
+		} else {
+			_ = allOf(s.Constants.Quorums(s.Voters.At(s.Epoch.At(a.N))), func(q2 NodeSet) bool {
+				return q2.Has(a.N) ||
+					func() bool {
+						x.require(x.read("n", "Node", a.N), "be in", x.read("q", "", q2))
+						return false
+					}()
+			})
+		}
+	}
+}
+
+// Mend: the node stores the committed value of instance i with the ballot b of the lost entry that
+// the value replaces.
+type Mend struct {
+	N Node
+	B Ballot
+	I Inst
+}
+
+// Name implements [Action].
+func (Mend) Name() string { return "Mend" }
+
+// Check implements [Action].
+func (a Mend) Check(s *State) *Rule {
+	// The node has committed the instance.
+	if !(a.I <= s.Commit.At(a.N)) && s.Ignored != Rules[65] {
+		return Rules[65]
+	}
+	// The ballot is at least that of the committed entry.
+	if !(a.B >= s.Accepted.At(a.N).At(a.I)) && s.Ignored != Rules[66] {
+		return Rules[66]
+	}
+	// The ballot is that of an actual entry for the instance, and not only an upper bound.
+	if !(s.Proposal.At(a.B).At(a.I) != 0) && s.Ignored != Rules[67] {
+		return Rules[67]
+	}
+	return nil
+}
+
+// Apply implements [Action].
+func (a Mend) Apply(s *State) {
+	s.MentionBallot(a.B)
+	s.MentionInst(a.I)
+	s.MentionNode(a.N)
+	s.Accepted.Edit(a.N).Set(a.I, a.B)
+}
+
+// Explain implements [Action].
+func (a Mend) Explain(s *State, rule *Rule, x *Explanation) {
+	if rule == Rules[65] {
+		x.require(x.read("i", "Inst", a.I), "be at most", x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)))
+	}
+	if rule == Rules[66] {
+		x.require(x.read("b", "Ballot", a.B), "be at least", x.read("accepted", "Ballot", s.Accepted.At(a.N).At(a.I), x.read("n", "Node", a.N), x.read("i", "Inst", a.I)))
+	}
+	if rule == Rules[67] {
+		x.require(x.read("proposal", "Value", s.Proposal.At(a.B).At(a.I), x.read("b", "Ballot", a.B), x.read("i", "Inst", a.I)), "differ from", operand{sort: "", value: int64(0)})
+	}
+}
+
 // Tick: time passes, and the clocks now have the given readings. Its guards are the bound on the
 // drift of clocks. Only the theorems that exclude a Jump depend on them.
 type Tick struct {
@@ -1797,8 +2039,8 @@ func (a Tick) Check(s *State) *Rule {
 	// No clock runs backwards.
 	if !a.nodes(s).all(nil, func(a1 Node) bool {
 		return a.Now.At(a1) >= s.Clock.At(a1)
-	}) && s.Ignored != Rules[57] {
-		return Rules[57]
+	}) && s.Ignored != Rules[68] {
+		return Rules[68]
 	}
 	// No clock advances more than 4 % further than any other.
 	if !a.nodes(s).all(nil, func(a2 Node) bool {
@@ -1806,8 +2048,8 @@ func (a Tick) Check(s *State) *Rule {
 			a.nodes(s).all(nil, func(m1 Node) bool {
 				return (25 * (a.Now.At(a2) - s.Clock.At(a2))) <= (26 * (a.Now.At(m1) - s.Clock.At(m1)))
 			})
-	}) && s.Ignored != Rules[58] {
-		return Rules[58]
+	}) && s.Ignored != Rules[69] {
+		return Rules[69]
 	}
 	return nil
 }
@@ -1827,7 +2069,7 @@ func (a Tick) Apply(s *State) {
 
 // Explain implements [Action].
 func (a Tick) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[57] {
+	if rule == Rules[68] {
 		_ = a.nodes(s).all(nil, func(a4 Node) bool {
 			return (a.Now.At(a4) >= s.Clock.At(a4)) ||
 				func() bool {
@@ -1836,7 +2078,7 @@ func (a Tick) Explain(s *State, rule *Rule, x *Explanation) {
 				}()
 		})
 	}
-	if rule == Rules[58] {
+	if rule == Rules[69] {
 		_ = a.nodes(s).all(nil, func(a5 Node) bool {
 			return !(a.Now.At(a5) > s.Clock.At(a5)) ||
 				a.nodes(s).all(nil, func(m2 Node) bool {
@@ -1904,12 +2146,12 @@ func (LeaseRequest) Name() string { return "LeaseRequest" }
 // Check implements [Action].
 func (a LeaseRequest) Check(s *State) *Rule {
 	// The node is master.
-	if !s.Master.At(a.N) && s.Ignored != Rules[59] {
-		return Rules[59]
+	if !s.Master.At(a.N) && s.Ignored != Rules[70] {
+		return Rules[70]
 	}
 	// The lease ends at most one period after the request is sent.
-	if !(a.T <= (s.Clock.At(a.N) + s.Constants.Period(s.Promised.At(a.N)))) && s.Ignored != Rules[60] {
-		return Rules[60]
+	if !(a.T <= (s.Clock.At(a.N) + s.Constants.Period(s.Promised.At(a.N)))) && s.Ignored != Rules[71] {
+		return Rules[71]
 	}
 	return nil
 }
@@ -1924,10 +2166,10 @@ func (a LeaseRequest) Apply(s *State) {
 
 // Explain implements [Action].
 func (a LeaseRequest) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[59] {
+	if rule == Rules[70] {
 		x.require(x.read("master", "", s.Master.At(a.N), x.read("n", "Node", a.N)), "be", operand{value: true})
 	}
-	if rule == Rules[60] {
+	if rule == Rules[71] {
 		x.require(x.read("t", "Time", a.T), "be at most", x.combine(x.read("clock", "Time", s.Clock.At(a.N), x.read("n", "Node", a.N)), "+", x.read("Period", "Time", s.Constants.Period(s.Promised.At(a.N)), x.read("promised", "Ballot", s.Promised.At(a.N), x.read("n", "Node", a.N))), s.Clock.At(a.N)+s.Constants.Period(s.Promised.At(a.N))))
 	}
 }
@@ -1947,20 +2189,20 @@ func (LeaseGrant) Name() string { return "LeaseGrant" }
 // Check implements [Action].
 func (a LeaseGrant) Check(s *State) *Rule {
 	// The master of the ballot has sent the request.
-	if !(a.T <= s.Requested.At(a.B)) && s.Ignored != Rules[61] {
-		return Rules[61]
+	if !(a.T <= s.Requested.At(a.B)) && s.Ignored != Rules[72] {
+		return Rules[72]
 	}
 	// The ballot is the one that the node has promised.
-	if !(a.B == s.Promised.At(a.N)) && s.Ignored != Rules[62] {
-		return Rules[62]
+	if !(a.B == s.Promised.At(a.N)) && s.Ignored != Rules[73] {
+		return Rules[73]
 	}
 	// The node has entered the epoch of the ballot.
-	if !(s.Epoch.At(a.N) >= s.BallotEpoch.At(a.B)) && s.Ignored != Rules[63] {
-		return Rules[63]
+	if !(s.Epoch.At(a.N) >= s.BallotEpoch.At(a.B)) && s.Ignored != Rules[74] {
+		return Rules[74]
 	}
 	// The grant outlasts the master's period in spite of clock drift.
-	if !((25 * (a.End - s.Clock.At(a.N))) >= (26 * s.Constants.Period(a.B))) && s.Ignored != Rules[64] {
-		return Rules[64]
+	if !((25 * (a.End - s.Clock.At(a.N))) >= (26 * s.Constants.Period(a.B))) && s.Ignored != Rules[75] {
+		return Rules[75]
 	}
 	return nil
 }
@@ -1979,16 +2221,16 @@ func (a LeaseGrant) Apply(s *State) {
 
 // Explain implements [Action].
 func (a LeaseGrant) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[61] {
+	if rule == Rules[72] {
 		x.require(x.read("t", "Time", a.T), "be at most", x.read("requested", "Time", s.Requested.At(a.B), x.read("b", "Ballot", a.B)))
 	}
-	if rule == Rules[62] {
+	if rule == Rules[73] {
 		x.require(x.read("b", "Ballot", a.B), "be", x.read("promised", "Ballot", s.Promised.At(a.N), x.read("n", "Node", a.N)))
 	}
-	if rule == Rules[63] {
+	if rule == Rules[74] {
 		x.require(x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N)), "be at least", x.read("ballotEpoch", "Inst", s.BallotEpoch.At(a.B), x.read("b", "Ballot", a.B)))
 	}
-	if rule == Rules[64] {
+	if rule == Rules[75] {
 		x.require(x.combine(x.read("end", "Time", a.End), "-", x.read("clock", "Time", s.Clock.At(a.N), x.read("n", "Node", a.N)), a.End-s.Clock.At(a.N)), "be at least", x.combine(x.combine(operand{sort: "", value: int64(26)}, "*", x.read("Period", "Time", s.Constants.Period(a.B), x.read("b", "Ballot", a.B)), 26*s.Constants.Period(a.B)), "/", operand{sort: "", value: int64(25)}, (26*s.Constants.Period(a.B))/25))
 	}
 }
@@ -2006,20 +2248,20 @@ func (SendGrant) Name() string { return "SendGrant" }
 // Check implements [Action].
 func (a SendGrant) Check(s *State) *Rule {
 	// The node has granted the request since its last restart.
-	if !(a.T <= s.UnsentGrant.At(a.N).At(a.B)) && s.Ignored != Rules[65] {
-		return Rules[65]
+	if !(a.T <= s.UnsentGrant.At(a.N).At(a.B)) && s.Ignored != Rules[76] {
+		return Rules[76]
 	}
 	// The promise of the ballot is on disk.
-	if !(s.DiskPromise.At(a.N) >= a.B) && s.Ignored != Rules[66] {
-		return Rules[66]
+	if !(s.DiskPromise.At(a.N) >= a.B) && s.Ignored != Rules[77] {
+		return Rules[77]
 	}
 	// The epoch of the ballot is on disk.
-	if !(s.DiskEpoch.At(a.N) >= s.BallotEpoch.At(a.B)) && s.Ignored != Rules[67] {
-		return Rules[67]
+	if !(s.DiskEpoch.At(a.N) >= s.BallotEpoch.At(a.B)) && s.Ignored != Rules[78] {
+		return Rules[78]
 	}
 	// The lease period is on disk, unless a later grant has replaced this one.
-	if !(!(s.Grant.At(a.N) == a.B) || (s.DiskPeriod.At(a.N) >= s.Constants.Period(a.B))) && s.Ignored != Rules[68] {
-		return Rules[68]
+	if !(!(s.Grant.At(a.N) == a.B) || (s.DiskPeriod.At(a.N) >= s.Constants.Period(a.B))) && s.Ignored != Rules[79] {
+		return Rules[79]
 	}
 	return nil
 }
@@ -2034,16 +2276,16 @@ func (a SendGrant) Apply(s *State) {
 
 // Explain implements [Action].
 func (a SendGrant) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[65] {
+	if rule == Rules[76] {
 		x.require(x.read("t", "Time", a.T), "be at most", x.read("unsentGrant", "Time", s.UnsentGrant.At(a.N).At(a.B), x.read("n", "Node", a.N), x.read("b", "Ballot", a.B)))
 	}
-	if rule == Rules[66] {
+	if rule == Rules[77] {
 		x.require(x.read("b", "Ballot", a.B), "be at most", x.read("diskPromise", "Ballot", s.DiskPromise.At(a.N), x.read("n", "Node", a.N)))
 	}
-	if rule == Rules[67] {
+	if rule == Rules[78] {
 		x.require(x.read("diskEpoch", "Inst", s.DiskEpoch.At(a.N), x.read("n", "Node", a.N)), "be at least", x.read("ballotEpoch", "Inst", s.BallotEpoch.At(a.B), x.read("b", "Ballot", a.B)))
 	}
-	if rule == Rules[68] {
+	if rule == Rules[79] {
 		x.require(x.read("diskPeriod", "Time", s.DiskPeriod.At(a.N), x.read("n", "Node", a.N)), "be at least", x.read("Period", "Time", s.Constants.Period(a.B), x.read("b", "Ballot", a.B)))
 		x.premise(func() {
 			x.require(x.read("grant", "Ballot", s.Grant.At(a.N), x.read("n", "Node", a.N)), "differ from", x.read("b", "Ballot", a.B))
@@ -2064,14 +2306,14 @@ func (LeaseHold) Name() string { return "LeaseHold" }
 // Check implements [Action].
 func (a LeaseHold) Check(s *State) *Rule {
 	// The nodes are a quorum of the master's epoch.
-	if !contains(s.Constants.Quorums(s.Voters.At(s.Epoch.At(a.N))), a.Q) && s.Ignored != Rules[69] {
-		return Rules[69]
+	if !contains(s.Constants.Quorums(s.Voters.At(s.Epoch.At(a.N))), a.Q) && s.Ignored != Rules[80] {
+		return Rules[80]
 	}
 	// Each of them has sent a grant for a lease that lasts this long.
 	if !a.Q.all(nil, func(a1 Node) bool {
 		return s.SentGrant.At(a1).At(s.Promised.At(a.N)) >= a.T
-	}) && s.Ignored != Rules[70] {
-		return Rules[70]
+	}) && s.Ignored != Rules[81] {
+		return Rules[81]
 	}
 	return nil
 }
@@ -2088,10 +2330,10 @@ func (a LeaseHold) Apply(s *State) {
 
 // Explain implements [Action].
 func (a LeaseHold) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[69] {
+	if rule == Rules[80] {
 		x.require(x.read("q", "", a.Q), "be in", x.read("Quorums", "", s.Constants.Quorums(s.Voters.At(s.Epoch.At(a.N))), x.read("voters", "Value", s.Voters.At(s.Epoch.At(a.N)), x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N)))))
 	}
-	if rule == Rules[70] {
+	if rule == Rules[81] {
 		_ = a.Q.all(nil, func(a2 Node) bool {
 			return (s.SentGrant.At(a2).At(s.Promised.At(a.N)) >= a.T) ||
 				func() bool {
@@ -2114,12 +2356,12 @@ func (HandOver) Name() string { return "HandOver" }
 // Check implements [Action].
 func (a HandOver) Check(s *State) *Rule {
 	// The node has been the master of the ballot.
-	if !((s.Constants.Owner(a.B) == a.N) && s.Elected.At(a.B)) && s.Ignored != Rules[71] {
-		return Rules[71]
+	if !((s.Constants.Owner(a.B) == a.N) && s.Elected.At(a.B)) && s.Ignored != Rules[82] {
+		return Rules[82]
 	}
 	// The node is no longer master.
-	if s.Master.At(a.N) && s.Ignored != Rules[72] {
-		return Rules[72]
+	if s.Master.At(a.N) && s.Ignored != Rules[83] {
+		return Rules[83]
 	}
 	return nil
 }
@@ -2133,14 +2375,14 @@ func (a HandOver) Apply(s *State) {
 
 // Explain implements [Action].
 func (a HandOver) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[71] {
+	if rule == Rules[82] {
 		if !(s.Constants.Owner(a.B) == a.N) {
 			x.require(x.read("n", "Node", a.N), "be", x.read("Owner", "Node", s.Constants.Owner(a.B), x.read("b", "Ballot", a.B)))
 		} else {
 			x.require(x.read("elected", "", s.Elected.At(a.B), x.read("b", "Ballot", a.B)), "be", operand{value: true})
 		}
 	}
-	if rule == Rules[72] {
+	if rule == Rules[83] {
 		x.require(x.read("master", "", s.Master.At(a.N), x.read("n", "Node", a.N)), "be", operand{value: false})
 	}
 }
@@ -2157,12 +2399,12 @@ func (Release) Name() string { return "Release" }
 // Check implements [Action].
 func (a Release) Check(s *State) *Rule {
 	// The master has released the ballot.
-	if !s.Released.At(a.B) && s.Ignored != Rules[73] {
-		return Rules[73]
+	if !s.Released.At(a.B) && s.Ignored != Rules[84] {
+		return Rules[84]
 	}
 	// The grant is for that ballot, or for an earlier one of the same owner.
-	if !((s.Grant.At(a.N) <= a.B) && (s.Constants.Owner(s.Grant.At(a.N)) == s.Constants.Owner(a.B))) && s.Ignored != Rules[74] {
-		return Rules[74]
+	if !((s.Grant.At(a.N) <= a.B) && (s.Constants.Owner(s.Grant.At(a.N)) == s.Constants.Owner(a.B))) && s.Ignored != Rules[85] {
+		return Rules[85]
 	}
 	return nil
 }
@@ -2176,10 +2418,10 @@ func (a Release) Apply(s *State) {
 
 // Explain implements [Action].
 func (a Release) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[73] {
+	if rule == Rules[84] {
 		x.require(x.read("released", "", s.Released.At(a.B), x.read("b", "Ballot", a.B)), "be", operand{value: true})
 	}
-	if rule == Rules[74] {
+	if rule == Rules[85] {
 		if !(s.Grant.At(a.N) <= a.B) {
 			x.require(x.read("b", "Ballot", a.B), "be at least", x.read("grant", "Ballot", s.Grant.At(a.N), x.read("n", "Node", a.N)))
 		} else {
@@ -2199,12 +2441,12 @@ func (Drop) Name() string { return "Drop" }
 // Check implements [Action].
 func (a Drop) Check(s *State) *Rule {
 	// The node is not master.
-	if s.Master.At(a.N) && s.Ignored != Rules[75] {
-		return Rules[75]
+	if s.Master.At(a.N) && s.Ignored != Rules[86] {
+		return Rules[86]
 	}
 	// The grant is for one of its own ballots.
-	if !(s.Constants.Owner(s.Grant.At(a.N)) == a.N) && s.Ignored != Rules[76] {
-		return Rules[76]
+	if !(s.Constants.Owner(s.Grant.At(a.N)) == a.N) && s.Ignored != Rules[87] {
+		return Rules[87]
 	}
 	return nil
 }
@@ -2217,10 +2459,10 @@ func (a Drop) Apply(s *State) {
 
 // Explain implements [Action].
 func (a Drop) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[75] {
+	if rule == Rules[86] {
 		x.require(x.read("master", "", s.Master.At(a.N), x.read("n", "Node", a.N)), "be", operand{value: false})
 	}
-	if rule == Rules[76] {
+	if rule == Rules[87] {
 		x.require(x.read("n", "Node", a.N), "be", x.read("Owner", "Node", s.Constants.Owner(s.Grant.At(a.N)), x.read("grant", "Ballot", s.Grant.At(a.N), x.read("n", "Node", a.N))))
 	}
 }
@@ -2236,20 +2478,20 @@ func (Read) Name() string { return "Read" }
 // Check implements [Action].
 func (a Read) Check(s *State) *Rule {
 	// The node is master.
-	if !s.Master.At(a.N) && s.Ignored != Rules[77] {
-		return Rules[77]
+	if !s.Master.At(a.N) && s.Ignored != Rules[88] {
+		return Rules[88]
 	}
 	// It has committed its barrier.
-	if !(s.Commit.At(a.N) >= s.Barrier.At(a.N)) && s.Ignored != Rules[78] {
-		return Rules[78]
+	if !(s.Commit.At(a.N) >= s.Barrier.At(a.N)) && s.Ignored != Rules[89] {
+		return Rules[89]
 	}
 	// The instance after its commit index belongs to its epoch.
-	if !((s.Epoch.At(a.N) <= (s.Commit.At(a.N) + 1)) && ((s.EpochEnd.At(s.Epoch.At(a.N)) == 0) || ((s.Commit.At(a.N) + 1) < s.EpochEnd.At(s.Epoch.At(a.N))))) && s.Ignored != Rules[79] {
-		return Rules[79]
+	if !((s.Epoch.At(a.N) <= (s.Commit.At(a.N) + 1)) && ((s.EpochEnd.At(s.Epoch.At(a.N)) == 0) || ((s.Commit.At(a.N) + 1) < s.EpochEnd.At(s.Epoch.At(a.N))))) && s.Ignored != Rules[90] {
+		return Rules[90]
 	}
 	// Its lease has not expired.
-	if !(s.LeaseEnd.At(a.N) > s.Clock.At(a.N)) && s.Ignored != Rules[80] {
-		return Rules[80]
+	if !(s.LeaseEnd.At(a.N) > s.Clock.At(a.N)) && s.Ignored != Rules[91] {
+		return Rules[91]
 	}
 	return nil
 }
@@ -2264,13 +2506,13 @@ func (a Read) Apply(s *State) {
 
 // Explain implements [Action].
 func (a Read) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[77] {
+	if rule == Rules[88] {
 		x.require(x.read("master", "", s.Master.At(a.N), x.read("n", "Node", a.N)), "be", operand{value: true})
 	}
-	if rule == Rules[78] {
+	if rule == Rules[89] {
 		x.require(x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)), "be at least", x.read("barrier", "Inst", s.Barrier.At(a.N), x.read("n", "Node", a.N)))
 	}
-	if rule == Rules[79] {
+	if rule == Rules[90] {
 		if !(s.Epoch.At(a.N) <= (s.Commit.At(a.N) + 1)) {
 			x.require(x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N)), "be at most", x.combine(x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)), "+", operand{sort: "", value: int64(1)}, s.Commit.At(a.N)+1))
 		} else {
@@ -2278,7 +2520,7 @@ func (a Read) Explain(s *State, rule *Rule, x *Explanation) {
 			x.require(x.combine(x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)), "+", operand{sort: "", value: int64(1)}, s.Commit.At(a.N)+1), "be below", x.read("epochEnd", "Inst", s.EpochEnd.At(s.Epoch.At(a.N)), x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N))))
 		}
 	}
-	if rule == Rules[80] {
+	if rule == Rules[91] {
 		x.require(x.read("leaseEnd", "Time", s.LeaseEnd.At(a.N), x.read("n", "Node", a.N)), "be above", x.read("clock", "Time", s.Clock.At(a.N), x.read("n", "Node", a.N)))
 	}
 }
@@ -2295,8 +2537,8 @@ func (BeginRead) Name() string { return "BeginRead" }
 // Check implements [Action].
 func (a BeginRead) Check(s *State) *Rule {
 	// The process has not sent the request yet.
-	if !(a.R > s.Asked.At(a.P)) && s.Ignored != Rules[81] {
-		return Rules[81]
+	if !(a.R > s.Asked.At(a.P)) && s.Ignored != Rules[92] {
+		return Rules[92]
 	}
 	return nil
 }
@@ -2311,7 +2553,7 @@ func (a BeginRead) Apply(s *State) {
 
 // Explain implements [Action].
 func (a BeginRead) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[81] {
+	if rule == Rules[92] {
 		x.require(x.read("r", "Request", a.R), "be above", x.read("asked", "Request", s.Asked.At(a.P), x.read("p", "Process", a.P)))
 	}
 }
@@ -2328,8 +2570,8 @@ func (AskReadIndex) Name() string { return "AskReadIndex" }
 // Check implements [Action].
 func (a AskReadIndex) Check(s *State) *Rule {
 	// The request has a higher number than all earlier ones of the process.
-	if !(a.R > s.Asked.At(a.P)) && s.Ignored != Rules[82] {
-		return Rules[82]
+	if !(a.R > s.Asked.At(a.P)) && s.Ignored != Rules[93] {
+		return Rules[93]
 	}
 	return nil
 }
@@ -2343,7 +2585,7 @@ func (a AskReadIndex) Apply(s *State) {
 
 // Explain implements [Action].
 func (a AskReadIndex) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[82] {
+	if rule == Rules[93] {
 		x.require(x.read("r", "Request", a.R), "be above", x.read("asked", "Request", s.Asked.At(a.P), x.read("p", "Process", a.P)))
 	}
 }
@@ -2362,28 +2604,28 @@ func (AnswerReadIndex) Name() string { return "AnswerReadIndex" }
 // Check implements [Action].
 func (a AnswerReadIndex) Check(s *State) *Rule {
 	// The process has sent the request.
-	if !(a.R <= s.Asked.At(a.P)) && s.Ignored != Rules[83] {
-		return Rules[83]
+	if !(a.R <= s.Asked.At(a.P)) && s.Ignored != Rules[94] {
+		return Rules[94]
 	}
 	// The node is master.
-	if !s.Master.At(a.N) && s.Ignored != Rules[84] {
-		return Rules[84]
+	if !s.Master.At(a.N) && s.Ignored != Rules[95] {
+		return Rules[95]
 	}
 	// It has committed its barrier.
-	if !(s.Commit.At(a.N) >= s.Barrier.At(a.N)) && s.Ignored != Rules[85] {
-		return Rules[85]
+	if !(s.Commit.At(a.N) >= s.Barrier.At(a.N)) && s.Ignored != Rules[96] {
+		return Rules[96]
 	}
 	// The instance after its commit index belongs to its epoch.
-	if !((s.Epoch.At(a.N) <= (s.Commit.At(a.N) + 1)) && ((s.EpochEnd.At(s.Epoch.At(a.N)) == 0) || ((s.Commit.At(a.N) + 1) < s.EpochEnd.At(s.Epoch.At(a.N))))) && s.Ignored != Rules[86] {
-		return Rules[86]
+	if !((s.Epoch.At(a.N) <= (s.Commit.At(a.N) + 1)) && ((s.EpochEnd.At(s.Epoch.At(a.N)) == 0) || ((s.Commit.At(a.N) + 1) < s.EpochEnd.At(s.Epoch.At(a.N))))) && s.Ignored != Rules[97] {
+		return Rules[97]
 	}
 	// Its lease has not expired.
-	if !(s.LeaseEnd.At(a.N) > s.Clock.At(a.N)) && s.Ignored != Rules[87] {
-		return Rules[87]
+	if !(s.LeaseEnd.At(a.N) > s.Clock.At(a.N)) && s.Ignored != Rules[98] {
+		return Rules[98]
 	}
 	// The index is at least the master's commit index.
-	if !(a.I >= s.Commit.At(a.N)) && s.Ignored != Rules[88] {
-		return Rules[88]
+	if !(a.I >= s.Commit.At(a.N)) && s.Ignored != Rules[99] {
+		return Rules[99]
 	}
 	return nil
 }
@@ -2400,16 +2642,16 @@ func (a AnswerReadIndex) Apply(s *State) {
 
 // Explain implements [Action].
 func (a AnswerReadIndex) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[83] {
+	if rule == Rules[94] {
 		x.require(x.read("r", "Request", a.R), "be at most", x.read("asked", "Request", s.Asked.At(a.P), x.read("p", "Process", a.P)))
 	}
-	if rule == Rules[84] {
+	if rule == Rules[95] {
 		x.require(x.read("master", "", s.Master.At(a.N), x.read("n", "Node", a.N)), "be", operand{value: true})
 	}
-	if rule == Rules[85] {
+	if rule == Rules[96] {
 		x.require(x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)), "be at least", x.read("barrier", "Inst", s.Barrier.At(a.N), x.read("n", "Node", a.N)))
 	}
-	if rule == Rules[86] {
+	if rule == Rules[97] {
 		if !(s.Epoch.At(a.N) <= (s.Commit.At(a.N) + 1)) {
 			x.require(x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N)), "be at most", x.combine(x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)), "+", operand{sort: "", value: int64(1)}, s.Commit.At(a.N)+1))
 		} else {
@@ -2417,10 +2659,10 @@ func (a AnswerReadIndex) Explain(s *State, rule *Rule, x *Explanation) {
 			x.require(x.combine(x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)), "+", operand{sort: "", value: int64(1)}, s.Commit.At(a.N)+1), "be below", x.read("epochEnd", "Inst", s.EpochEnd.At(s.Epoch.At(a.N)), x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N))))
 		}
 	}
-	if rule == Rules[87] {
+	if rule == Rules[98] {
 		x.require(x.read("leaseEnd", "Time", s.LeaseEnd.At(a.N), x.read("n", "Node", a.N)), "be above", x.read("clock", "Time", s.Clock.At(a.N), x.read("n", "Node", a.N)))
 	}
-	if rule == Rules[88] {
+	if rule == Rules[99] {
 		x.require(x.read("i", "Inst", a.I), "be at least", x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)))
 	}
 }
@@ -2439,12 +2681,12 @@ func (AwaitVoters) Name() string { return "AwaitVoters" }
 // Check implements [Action].
 func (a AwaitVoters) Check(s *State) *Rule {
 	// The process p has sent its request.
-	if !(a.R <= s.Asked.At(a.P)) && s.Ignored != Rules[89] {
-		return Rules[89]
+	if !(a.R <= s.Asked.At(a.P)) && s.Ignored != Rules[100] {
+		return Rules[100]
 	}
 	// The process m has not sent its request yet.
-	if !(a.S > s.Asked.At(a.M)) && s.Ignored != Rules[90] {
-		return Rules[90]
+	if !(a.S > s.Asked.At(a.M)) && s.Ignored != Rules[101] {
+		return Rules[101]
 	}
 	return nil
 }
@@ -2462,10 +2704,10 @@ func (a AwaitVoters) Apply(s *State) {
 
 // Explain implements [Action].
 func (a AwaitVoters) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[89] {
+	if rule == Rules[100] {
 		x.require(x.read("r", "Request", a.R), "be at most", x.read("asked", "Request", s.Asked.At(a.P), x.read("p", "Process", a.P)))
 	}
-	if rule == Rules[90] {
+	if rule == Rules[101] {
 		x.require(x.read("s", "Request", a.S), "be above", x.read("asked", "Request", s.Asked.At(a.M), x.read("m", "Process", a.M)))
 	}
 }
@@ -2485,12 +2727,12 @@ func (Confirm) Name() string { return "Confirm" }
 // Check implements [Action].
 func (a Confirm) Check(s *State) *Rule {
 	// The process has sent the request.
-	if !(a.R <= s.Asked.At(a.P)) && s.Ignored != Rules[91] {
-		return Rules[91]
+	if !(a.R <= s.Asked.At(a.P)) && s.Ignored != Rules[102] {
+		return Rules[102]
 	}
 	// The node has promised no higher ballot.
-	if !(s.Promised.At(a.N) <= a.B) && s.Ignored != Rules[92] {
-		return Rules[92]
+	if !(s.Promised.At(a.N) <= a.B) && s.Ignored != Rules[103] {
+		return Rules[103]
 	}
 	return nil
 }
@@ -2507,10 +2749,10 @@ func (a Confirm) Apply(s *State) {
 
 // Explain implements [Action].
 func (a Confirm) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[91] {
+	if rule == Rules[102] {
 		x.require(x.read("r", "Request", a.R), "be at most", x.read("asked", "Request", s.Asked.At(a.P), x.read("p", "Process", a.P)))
 	}
-	if rule == Rules[92] {
+	if rule == Rules[103] {
 		x.require(x.read("b", "Ballot", a.B), "be at least", x.read("promised", "Ballot", s.Promised.At(a.N), x.read("n", "Node", a.N)))
 	}
 }
@@ -2532,34 +2774,34 @@ func (AnswerConfirmed) Name() string { return "AnswerConfirmed" }
 // Check implements [Action].
 func (a AnswerConfirmed) Check(s *State) *Rule {
 	// The process has sent the request.
-	if !(a.R <= s.Asked.At(a.P)) && s.Ignored != Rules[93] {
-		return Rules[93]
+	if !(a.R <= s.Asked.At(a.P)) && s.Ignored != Rules[104] {
+		return Rules[104]
 	}
 	// The node is master.
-	if !s.Master.At(a.N) && s.Ignored != Rules[94] {
-		return Rules[94]
+	if !s.Master.At(a.N) && s.Ignored != Rules[105] {
+		return Rules[105]
 	}
 	// It has committed its barrier.
-	if !(s.Commit.At(a.N) >= s.Barrier.At(a.N)) && s.Ignored != Rules[95] {
-		return Rules[95]
+	if !(s.Commit.At(a.N) >= s.Barrier.At(a.N)) && s.Ignored != Rules[106] {
+		return Rules[106]
 	}
 	// The instance after its commit index belongs to its epoch.
-	if !((s.Epoch.At(a.N) <= (s.Commit.At(a.N) + 1)) && ((s.EpochEnd.At(s.Epoch.At(a.N)) == 0) || ((s.Commit.At(a.N) + 1) < s.EpochEnd.At(s.Epoch.At(a.N))))) && s.Ignored != Rules[96] {
-		return Rules[96]
+	if !((s.Epoch.At(a.N) <= (s.Commit.At(a.N) + 1)) && ((s.EpochEnd.At(s.Epoch.At(a.N)) == 0) || ((s.Commit.At(a.N) + 1) < s.EpochEnd.At(s.Epoch.At(a.N))))) && s.Ignored != Rules[107] {
+		return Rules[107]
 	}
 	// The nodes are a quorum of the master's epoch.
-	if !contains(s.Constants.Quorums(s.Voters.At(s.Epoch.At(a.N))), a.Q) && s.Ignored != Rules[97] {
-		return Rules[97]
+	if !contains(s.Constants.Quorums(s.Voters.At(s.Epoch.At(a.N))), a.Q) && s.Ignored != Rules[108] {
+		return Rules[108]
 	}
 	// Each of the others has confirmed the master's ballot after the request was sent.
 	if !a.Q.all(nil, func(a1 Node) bool {
 		return ((a1 == a.N) || (s.Confirmed.At(a1).At(s.Promised.At(a.N)).At(a.P) >= a.R)) || ((s.Awaited.At(a.M).At(a.P).At(a.R) != 0) && (s.Confirmed.At(a1).At(s.Promised.At(a.N)).At(a.M) >= s.Awaited.At(a.M).At(a.P).At(a.R)))
-	}) && s.Ignored != Rules[98] {
-		return Rules[98]
+	}) && s.Ignored != Rules[109] {
+		return Rules[109]
 	}
 	// The index is at least the master's commit index.
-	if !(a.I >= s.Commit.At(a.N)) && s.Ignored != Rules[99] {
-		return Rules[99]
+	if !(a.I >= s.Commit.At(a.N)) && s.Ignored != Rules[110] {
+		return Rules[110]
 	}
 	return nil
 }
@@ -2579,16 +2821,16 @@ func (a AnswerConfirmed) Apply(s *State) {
 
 // Explain implements [Action].
 func (a AnswerConfirmed) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[93] {
+	if rule == Rules[104] {
 		x.require(x.read("r", "Request", a.R), "be at most", x.read("asked", "Request", s.Asked.At(a.P), x.read("p", "Process", a.P)))
 	}
-	if rule == Rules[94] {
+	if rule == Rules[105] {
 		x.require(x.read("master", "", s.Master.At(a.N), x.read("n", "Node", a.N)), "be", operand{value: true})
 	}
-	if rule == Rules[95] {
+	if rule == Rules[106] {
 		x.require(x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)), "be at least", x.read("barrier", "Inst", s.Barrier.At(a.N), x.read("n", "Node", a.N)))
 	}
-	if rule == Rules[96] {
+	if rule == Rules[107] {
 		if !(s.Epoch.At(a.N) <= (s.Commit.At(a.N) + 1)) {
 			x.require(x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N)), "be at most", x.combine(x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)), "+", operand{sort: "", value: int64(1)}, s.Commit.At(a.N)+1))
 		} else {
@@ -2596,10 +2838,10 @@ func (a AnswerConfirmed) Explain(s *State, rule *Rule, x *Explanation) {
 			x.require(x.combine(x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)), "+", operand{sort: "", value: int64(1)}, s.Commit.At(a.N)+1), "be below", x.read("epochEnd", "Inst", s.EpochEnd.At(s.Epoch.At(a.N)), x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N))))
 		}
 	}
-	if rule == Rules[97] {
+	if rule == Rules[108] {
 		x.require(x.read("q", "", a.Q), "be in", x.read("Quorums", "", s.Constants.Quorums(s.Voters.At(s.Epoch.At(a.N))), x.read("voters", "Value", s.Voters.At(s.Epoch.At(a.N)), x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N)))))
 	}
-	if rule == Rules[98] {
+	if rule == Rules[109] {
 		_ = a.Q.all(nil, func(a2 Node) bool {
 			return (((a2 == a.N) || (s.Confirmed.At(a2).At(s.Promised.At(a.N)).At(a.P) >= a.R)) || ((s.Awaited.At(a.M).At(a.P).At(a.R) != 0) && (s.Confirmed.At(a2).At(s.Promised.At(a.N)).At(a.M) >= s.Awaited.At(a.M).At(a.P).At(a.R)))) ||
 				func() bool {
@@ -2614,7 +2856,7 @@ func (a AnswerConfirmed) Explain(s *State, rule *Rule, x *Explanation) {
 				}()
 		})
 	}
-	if rule == Rules[99] {
+	if rule == Rules[110] {
 		x.require(x.read("i", "Inst", a.I), "be at least", x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)))
 	}
 }
@@ -2635,12 +2877,12 @@ func (FinishRead) Name() string { return "FinishRead" }
 // Check implements [Action].
 func (a FinishRead) Check(s *State) *Rule {
 	// A master has responded with the index to the read's request, or to a later one.
-	if !((a.S >= a.R) && s.ReadIndex.At(a.P).At(a.S).At(a.I)) && s.Ignored != Rules[100] {
-		return Rules[100]
+	if !((a.S >= a.R) && s.ReadIndex.At(a.P).At(a.S).At(a.I)) && s.Ignored != Rules[111] {
+		return Rules[111]
 	}
 	// The node has committed the index.
-	if !(s.Commit.At(a.N) >= a.I) && s.Ignored != Rules[101] {
-		return Rules[101]
+	if !(s.Commit.At(a.N) >= a.I) && s.Ignored != Rules[112] {
+		return Rules[112]
 	}
 	return nil
 }
@@ -2658,14 +2900,14 @@ func (a FinishRead) Apply(s *State) {
 
 // Explain implements [Action].
 func (a FinishRead) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[100] {
+	if rule == Rules[111] {
 		if !(a.S >= a.R) {
 			x.require(x.read("r", "Request", a.R), "be at most", x.read("s", "Request", a.S))
 		} else {
 			x.require(x.read("readIndex", "", s.ReadIndex.At(a.P).At(a.S).At(a.I), x.read("p", "Process", a.P), x.read("s", "Request", a.S), x.read("i", "Inst", a.I)), "be", operand{value: true})
 		}
 	}
-	if rule == Rules[101] {
+	if rule == Rules[112] {
 		x.require(x.read("i", "Inst", a.I), "be at most", x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)))
 	}
 }
@@ -3711,6 +3953,71 @@ var Invariants = []Property{
 								}
 								x.premise(func() {
 									x.require(x.read("sentEntry", "Value", s.SentEntry.At(b2).At(i2), x.read("b", "Ballot", b2), x.read("i", "Inst", i2)), "be", operand{sort: "", value: int64(0)})
+								})
+								return false
+							}())
+				})
+			})
+		},
+	},
+	{
+		Name:      "I_Recorded",
+		Doc:       "Up to the recorded commit index, no entry on disk has a lower ballot than the one that committed its instance.",
+		Variables: []string{"diskBallot", "snapshot", "diskCommit", "lowest"},
+		Holds: func(s *State, f *Focus) bool {
+			return s.nodes.all(f.Node, func(n1 Node) bool {
+				return allBetween(f.Inst, s.Snapshot.At(n1)+1, s.DiskCommit.At(n1), func(i1 Inst) bool {
+					return !((i1 > s.Snapshot.At(n1)) && (i1 <= s.DiskCommit.At(n1))) ||
+						((s.Lowest.At(i1) != 0) && (s.DiskBallot.At(n1).At(i1) >= s.Lowest.At(i1)))
+				})
+			})
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = s.nodes.all(f.Node, func(n2 Node) bool {
+				return allBetween(f.Inst, s.Snapshot.At(n2)+1, s.DiskCommit.At(n2), func(i2 Inst) bool {
+					return !((i2 > s.Snapshot.At(n2)) && (i2 <= s.DiskCommit.At(n2))) ||
+						(((s.Lowest.At(i2) != 0) && (s.DiskBallot.At(n2).At(i2) >= s.Lowest.At(i2))) ||
+							func() bool {
+								if !(s.Lowest.At(i2) != 0) {
+									x.require(x.read("lowest", "Ballot", s.Lowest.At(i2), x.read("i", "Inst", i2)), "differ from", operand{sort: "", value: int64(0)})
+								} else {
+									x.require(x.read("diskBallot", "Ballot", s.DiskBallot.At(n2).At(i2), x.read("n", "Node", n2), x.read("i", "Inst", i2)), "be at least", x.read("lowest", "Ballot", s.Lowest.At(i2), x.read("i", "Inst", i2)))
+								}
+								x.premise(func() {
+									x.require(x.read("i", "Inst", i2), "be at most", x.read("snapshot", "Inst", s.Snapshot.At(n2), x.read("n", "Node", n2)))
+									x.require(x.read("i", "Inst", i2), "be above", x.read("diskCommit", "Inst", s.DiskCommit.At(n2), x.read("n", "Node", n2)))
+								})
+								return false
+							}())
+				})
+			})
+		},
+	},
+	{
+		Name:      "I_Loss",
+		Doc:       "The bound in a reported loss is at least the ballot that committed the instance.",
+		Variables: []string{"loss", "lowest"},
+		Holds: func(s *State, f *Focus) bool {
+			return allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i1 Inst) bool {
+				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
+					return !s.Loss.At(i1).At(b1) ||
+						((s.Lowest.At(i1) != 0) && (s.Lowest.At(i1) <= b1))
+				})
+			})
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i2 Inst) bool {
+				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b2 Ballot) bool {
+					return !s.Loss.At(i2).At(b2) ||
+						(((s.Lowest.At(i2) != 0) && (s.Lowest.At(i2) <= b2)) ||
+							func() bool {
+								if !(s.Lowest.At(i2) != 0) {
+									x.require(x.read("lowest", "Ballot", s.Lowest.At(i2), x.read("i", "Inst", i2)), "differ from", operand{sort: "", value: int64(0)})
+								} else {
+									x.require(x.read("lowest", "Ballot", s.Lowest.At(i2), x.read("i", "Inst", i2)), "be at most", x.read("b", "Ballot", b2))
+								}
+								x.premise(func() {
+									x.require(x.read("loss", "", s.Loss.At(i2).At(b2), x.read("i", "Inst", i2), x.read("b", "Ballot", b2)), "be", operand{value: false})
 								})
 								return false
 							}())
@@ -4844,6 +5151,73 @@ var Theorems = []Property{
 							})
 							return false
 						}())
+			})
+		},
+	},
+	{
+		Name:      "T_NoFalseConflict",
+		Doc:       "The comparisons of values in core/branch.go find no conflict, so a conflict proves a fault outside of this module, such as a rollback. A node compares a peer's chosen value with its own committed value, with its entry of at least the same ballot, and with its entry of a master that has committed the instance.",
+		Variables: []string{"accepted", "value", "commit", "announced", "sentEntry"},
+		Holds: func(s *State, f *Focus) bool {
+			return s.nodes.all(f.Node, func(n1 Node) bool {
+				return s.nodes.all(f.Node, func(m1 Node) bool {
+					return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
+						return allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i1 Inst) bool {
+							return (!((i1 > 0) && (i1 <= s.Commit.At(n1)) && (i1 > 0) && (i1 <= s.Commit.At(m1))) || (s.Value.At(n1).At(i1) == s.Value.At(m1).At(i1))) && (!((i1 > 0) && (i1 <= s.Commit.At(n1)) && (s.SentEntry.At(b1).At(i1) != 0)) || (s.Value.At(n1).At(i1) == s.SentEntry.At(b1).At(i1))) && (!((i1 > s.Commit.At(n1)) && (s.Value.At(n1).At(i1) != 0) && (s.SentEntry.At(b1).At(i1) != 0) && (s.Accepted.At(n1).At(i1) >= b1)) || (s.Value.At(n1).At(i1) == s.SentEntry.At(b1).At(i1))) && (!((i1 > s.Commit.At(n1)) && (s.Value.At(n1).At(i1) != 0) && (i1 > 0) && (i1 <= s.Commit.At(m1)) && (i1 <= s.Announced.At(s.Accepted.At(n1).At(i1)))) || (s.Value.At(n1).At(i1) == s.Value.At(m1).At(i1)))
+						})
+					})
+				})
+			})
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = s.nodes.all(f.Node, func(n2 Node) bool {
+				return s.nodes.all(f.Node, func(m2 Node) bool {
+					return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b2 Ballot) bool {
+						return allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i2 Inst) bool {
+							return ((!((i2 > 0) && (i2 <= s.Commit.At(n2)) && (i2 > 0) && (i2 <= s.Commit.At(m2))) || (s.Value.At(n2).At(i2) == s.Value.At(m2).At(i2))) && (!((i2 > 0) && (i2 <= s.Commit.At(n2)) && (s.SentEntry.At(b2).At(i2) != 0)) || (s.Value.At(n2).At(i2) == s.SentEntry.At(b2).At(i2))) && (!((i2 > s.Commit.At(n2)) && (s.Value.At(n2).At(i2) != 0) && (s.SentEntry.At(b2).At(i2) != 0) && (s.Accepted.At(n2).At(i2) >= b2)) || (s.Value.At(n2).At(i2) == s.SentEntry.At(b2).At(i2))) && (!((i2 > s.Commit.At(n2)) && (s.Value.At(n2).At(i2) != 0) && (i2 > 0) && (i2 <= s.Commit.At(m2)) && (i2 <= s.Announced.At(s.Accepted.At(n2).At(i2)))) || (s.Value.At(n2).At(i2) == s.Value.At(m2).At(i2)))) ||
+								func() bool {
+									if !((!((i2 > 0) && (i2 <= s.Commit.At(n2)) && (i2 > 0) && (i2 <= s.Commit.At(m2))) || (s.Value.At(n2).At(i2) == s.Value.At(m2).At(i2))) && (!((i2 > 0) && (i2 <= s.Commit.At(n2)) && (s.SentEntry.At(b2).At(i2) != 0)) || (s.Value.At(n2).At(i2) == s.SentEntry.At(b2).At(i2))) && (!((i2 > s.Commit.At(n2)) && (s.Value.At(n2).At(i2) != 0) && (s.SentEntry.At(b2).At(i2) != 0) && (s.Accepted.At(n2).At(i2) >= b2)) || (s.Value.At(n2).At(i2) == s.SentEntry.At(b2).At(i2)))) {
+										if !((!((i2 > 0) && (i2 <= s.Commit.At(n2)) && (i2 > 0) && (i2 <= s.Commit.At(m2))) || (s.Value.At(n2).At(i2) == s.Value.At(m2).At(i2))) && (!((i2 > 0) && (i2 <= s.Commit.At(n2)) && (s.SentEntry.At(b2).At(i2) != 0)) || (s.Value.At(n2).At(i2) == s.SentEntry.At(b2).At(i2)))) {
+											if !(!((i2 > 0) && (i2 <= s.Commit.At(n2)) && (i2 > 0) && (i2 <= s.Commit.At(m2))) || (s.Value.At(n2).At(i2) == s.Value.At(m2).At(i2))) {
+												x.require(x.read("value", "Value", s.Value.At(n2).At(i2), x.read("n", "Node", n2), x.read("i", "Inst", i2)), "be", x.read("value", "Value", s.Value.At(m2).At(i2), x.read("m", "Node", m2), x.read("i", "Inst", i2)))
+												x.premise(func() {
+													x.require(x.read("i", "Inst", i2), "be at most", operand{sort: "", value: int64(0)})
+													x.require(x.read("i", "Inst", i2), "be above", x.read("commit", "Inst", s.Commit.At(n2), x.read("n", "Node", n2)))
+													x.require(x.read("i", "Inst", i2), "be at most", operand{sort: "", value: int64(0)})
+													x.require(x.read("i", "Inst", i2), "be above", x.read("commit", "Inst", s.Commit.At(m2), x.read("m", "Node", m2)))
+												})
+											} else {
+												x.require(x.read("value", "Value", s.Value.At(n2).At(i2), x.read("n", "Node", n2), x.read("i", "Inst", i2)), "be", x.read("sentEntry", "Value", s.SentEntry.At(b2).At(i2), x.read("b", "Ballot", b2), x.read("i", "Inst", i2)))
+												x.premise(func() {
+													x.require(x.read("i", "Inst", i2), "be at most", operand{sort: "", value: int64(0)})
+													x.require(x.read("i", "Inst", i2), "be above", x.read("commit", "Inst", s.Commit.At(n2), x.read("n", "Node", n2)))
+													x.require(x.read("sentEntry", "Value", s.SentEntry.At(b2).At(i2), x.read("b", "Ballot", b2), x.read("i", "Inst", i2)), "be", operand{sort: "", value: int64(0)})
+												})
+											}
+										} else {
+											x.require(x.read("value", "Value", s.Value.At(n2).At(i2), x.read("n", "Node", n2), x.read("i", "Inst", i2)), "be", x.read("sentEntry", "Value", s.SentEntry.At(b2).At(i2), x.read("b", "Ballot", b2), x.read("i", "Inst", i2)))
+											x.premise(func() {
+												x.require(x.read("i", "Inst", i2), "be at most", x.read("commit", "Inst", s.Commit.At(n2), x.read("n", "Node", n2)))
+												x.require(x.read("value", "Value", s.Value.At(n2).At(i2), x.read("n", "Node", n2), x.read("i", "Inst", i2)), "be", operand{sort: "", value: int64(0)})
+												x.require(x.read("sentEntry", "Value", s.SentEntry.At(b2).At(i2), x.read("b", "Ballot", b2), x.read("i", "Inst", i2)), "be", operand{sort: "", value: int64(0)})
+												x.require(x.read("accepted", "Ballot", s.Accepted.At(n2).At(i2), x.read("n", "Node", n2), x.read("i", "Inst", i2)), "be below", x.read("b", "Ballot", b2))
+											})
+										}
+									} else {
+										x.require(x.read("value", "Value", s.Value.At(n2).At(i2), x.read("n", "Node", n2), x.read("i", "Inst", i2)), "be", x.read("value", "Value", s.Value.At(m2).At(i2), x.read("m", "Node", m2), x.read("i", "Inst", i2)))
+										x.premise(func() {
+											x.require(x.read("i", "Inst", i2), "be at most", x.read("commit", "Inst", s.Commit.At(n2), x.read("n", "Node", n2)))
+											x.require(x.read("value", "Value", s.Value.At(n2).At(i2), x.read("n", "Node", n2), x.read("i", "Inst", i2)), "be", operand{sort: "", value: int64(0)})
+											x.require(x.read("i", "Inst", i2), "be at most", operand{sort: "", value: int64(0)})
+											x.require(x.read("i", "Inst", i2), "be above", x.read("commit", "Inst", s.Commit.At(m2), x.read("m", "Node", m2)))
+											x.require(x.read("i", "Inst", i2), "be above", x.read("announced", "Inst", s.Announced.At(s.Accepted.At(n2).At(i2)), x.read("accepted", "Ballot", s.Accepted.At(n2).At(i2), x.read("n", "Node", n2), x.read("i", "Inst", i2))))
+										})
+									}
+									return false
+								}()
+						})
+					})
+				})
 			})
 		},
 	},

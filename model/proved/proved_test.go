@@ -40,7 +40,7 @@ type wrong struct {
 }
 
 // script lets node 0 commit a value and serve a read. Node 1 then restarts, takes over and recovers the
-// second value.
+// second value. Finally, node 2 repairs its corrupt log.
 var script = []Action{
 	StartElection{N: 0, B: 3},
 	wrong{Promise{N: 1, B: 3}, "prepare-before-sync"},
@@ -60,7 +60,6 @@ var script = []Action{
 	wrong{Send{N: 2, I: 1}, "sends-uncommitted"},
 	wrong{Take{N: 2, B: 3, I: 1, V: 7}, "takes-unchosen"},
 	wrong{Install{N: 2, K: 1}, "snapshot-mislabelled"},
-	wrong{Salvage{B: 3, I: 1, V: 8}, "salvages-unchosen"},
 	Send{N: 1, I: 1},
 	Install{N: 2, K: 1},
 	LeaseRequest{N: 0, T: 100},
@@ -95,6 +94,25 @@ var script = []Action{
 	SyncEntry{N: 2, B: 4, I: 2},
 	Commit{N: 1, I: 2, Q: majorities[2]},
 	Collapse{N: 1, K: 2},
+	wrong{RecordCommit{N: 2, K: 2}, "records-uncommitted"},
+	LearnCommit{N: 2, B: 4, K: 2},
+	RecordCommit{N: 2, K: 2},
+	Restart{N: 2, B: 4, K: 1, End: 102, Ballots: mapOf(map[Inst]Ballot{2: 4})},
+	wrong{Salvage{N: 0, B: 3, I: 2, V: reconfigure}, "salvages-unchosen"},
+	wrong{Salvage{N: 2, B: 3, I: 2, V: reconfigure}, "salvages-superseded"},
+	wrong{Salvage{N: 2, B: 4, I: 2, V: 8}, "salvages-corrupt"},
+	wrong{SendLoss{N: 2, I: 3, B: 4}, "loss-unchosen"},
+	wrong{SendLoss{N: 2, I: 2, B: 3}, "loss-bound-too-low"},
+	wrong{HearLoss{N: 0, I: 2, B: 4}, "loss-unreported"},
+	SendLoss{N: 2, I: 2, B: 4},
+	wrong{HearLoss{N: 2, I: 2, B: 4}, "loss-own-entry-lost"},
+	wrong{HearLoss{N: 0, I: 2, B: 4}, "loss-any-entry"},
+	Salvage{N: 2, B: 4, I: 2, V: reconfigure},
+	wrong{Mend{N: 2, B: 4, I: 2}, "mends-uncommitted"},
+	Take{N: 2, B: 4, I: 2, V: reconfigure},
+	wrong{Mend{N: 2, B: 3, I: 2}, "mend-lowers-ballot"},
+	wrong{Mend{N: 2, B: 5, I: 2}, "mends-with-bound"},
+	Mend{N: 2, B: 4, I: 2},
 }
 
 // runScript applies the correct steps of the script, and calls visit before every step.

@@ -137,16 +137,40 @@ func (r *Run) recallProposals(step proved.Restart) (undo func()) {
 	}
 }
 
-// salvage takes the action Salvage. A reused ballot may have replaced its earlier proposal of the chosen
-// value, which other nodes can still copy.
-func (r *Run) salvage(step proved.Salvage) *violation {
-	current := r.spec.Proposal.At(step.B).At(step.I)
-	replaced := current != 0 && current != step.V && r.spec.Chosen.At(step.I) == step.V
-	if r.waive(ReusedBallot, r.rolledBack && replaced) {
-		r.spec.Proposal.Edit(step.B).Set(step.I, step.V)
-		defer func() { r.spec.Proposal.Edit(step.B).Set(step.I, current) }()
+// assumeRecorded gives a restarted node the commit index that its corrupt log has recorded, if RecordCommit could
+// not do so. That is the case for a disk that counts as a new node, and for a record of an earlier process.
+//
+// The ballots of the entries on that disk are unknown, so the node gets the lowest ones that I_Recorded allows.
+// After the rollback of a majority there is no such bound, because the entries may come from another branch.
+func (r *Run) assumeRecorded(n proved.Node, chosen proved.Inst, replaced bool) {
+	s := &r.spec
+	if chosen <= max(s.DiskCommit.At(n), s.Commit.At(n)) {
+		return
 	}
-	return take(r, step)
+	r.waive(LossyRestart, !replaced)
+	for i := max(s.DiskCommit.At(n), s.Snapshot.At(n)) + 1; i <= chosen && !r.rolledBack; i++ {
+		s.DiskBallot.Edit(n).Set(i, max(s.DiskBallot.At(n).At(i), s.Lowest.At(i)))
+	}
+	s.DiskCommit.Set(n, chosen)
+}
+
+// assumeSent counts an entry as sent if it may come from a log whose entries the specification does not know. The
+// entry must have the chosen value, and a ballot that has proposed it and is not below the one that committed it.
+func (r *Run) assumeSent(b proved.Ballot, i proved.Inst, v proved.Value) {
+	s := &r.spec
+	if !r.unknownEntries || s.SentEntry.At(b).At(i) == v {
+		return
+	}
+	proposal := s.Proposal.At(b).At(i)
+	// A reused ballot may have replaced its earlier proposal of the chosen value, which other nodes can still copy.
+	replaced := r.rolledBack && proposal != 0 && proposal != v && s.Chosen.At(i) == v
+	if s.Lowest.At(i) == 0 || b < s.Lowest.At(i) || proposal != v && !r.waive(ReusedBallot, replaced) {
+		return
+	}
+	if !r.waive(RolledBackMajority, r.rolledBack) {
+		r.waive(LossyRestart, true)
+	}
+	s.SentEntry.Edit(b).Set(i, v)
 }
 
 // branch is the part of a Run that depends on the chosen values. The nodes and their messages are common
@@ -223,7 +247,7 @@ func (r *Run) Fork(parent int, shared core.Instance) int {
 	}
 	r.Enter(parent)
 	r.rolledBack = true
-	r.maySalvage = true
+	r.unknownEntries = true
 	s := &r.spec
 	b := branch{decided: min(s.Decided, proved.Inst(shared)), chosen: s.Chosen.Clone(), lowest: s.Lowest.Clone(),
 		voters: s.Voters.Clone(), fence: s.Fence.Clone(), sentValue: s.SentValue.Clone()}
@@ -231,6 +255,13 @@ func (r *Run) Fork(parent int, shared core.Instance) int {
 	for i := b.decided + 1; i <= s.Decided; i++ {
 		b.chosen.Set(i, 0)
 		b.lowest.Set(i, 0)
+	}
+	for sent, entries := range s.SentEntry.All() {
+		for i, v := range entries.All() {
+			if i <= b.decided {
+				b.sentEntry.Edit(sent).Set(i, v)
+			}
+		}
 	}
 	for _, c := range r.configurations {
 		if c.at > proved.Inst(shared) {

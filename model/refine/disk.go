@@ -94,8 +94,10 @@ type Disk struct {
 // a new node. The run then stays within the fault model unless that node votes in place of the old one.
 func (r *Run) Restart(at core.Seat, disk Disk, now core.Time, found []core.Event) string {
 	r.enterBranchOf(at)
-	r.noteStart(&r.seats[at], disk, found)
 	s := &r.seats[at]
+	if found[0].BatchLost || s.replaced && found[0].Commit > 0 {
+		r.unknownEntries = true
+	}
 	replaced := s.replaced || disk.Foreign
 	previous := s.node
 	if replaced {
@@ -106,7 +108,16 @@ func (r *Run) Restart(at core.Seat, disk Disk, now core.Time, found []core.Event
 	}
 	step := r.prepareRestart(s, now, found, disk.Checkpoint)
 	committed := r.spec.Commit.At(previous) // takeRestart may lower it even if it then rejects the step
-	violated := r.takeRestart(step)
+	chosen := proved.Inst(found[0].Chosen)
+	complete := step
+	if chosen > step.K && !replaced {
+		if violated := r.recordCommit(s, chosen); violated != nil {
+			return r.explain(at, describeRestart(found), violated)
+		}
+		complete = r.withUnreadEntries(step, chosen)
+		s.lostCommit = max(s.lostCommit, committed)
+	}
+	violated := r.takeRestart(complete)
 	switch {
 	case violated == nil && s.node != previous:
 		s.spare = previous
@@ -119,6 +130,7 @@ func (r *Run) Restart(at core.Seat, disk Disk, now core.Time, found []core.Event
 			// repeat the promise without an event.
 			attempt(r, proved.SyncHardState{N: previous, B: step.B, E: step.E, T: step.T})
 			s.lostCommit = max(s.lostCommit, committed)
+			r.unknownEntries = true
 		}
 		s.node = previous
 		r.replaceNode(s)
@@ -128,8 +140,9 @@ func (r *Run) Restart(at core.Seat, disk Disk, now core.Time, found []core.Event
 	if violated != nil {
 		return r.explain(at, describeRestart(found), violated)
 	}
+	r.assumeRecorded(s.node, chosen, replaced)
 	*s = seat{node: s.node, spare: s.spare, lostCommit: s.lostCommit, offset: s.offset, period: step.T,
-		pending: s.pending[:0], unsent: s.unsent[:0]}
+		highestCommit: max(s.highestCommit, step.K, chosen), pending: s.pending[:0], unsent: s.unsent[:0]}
 	proved.SyncHardState{N: s.node, B: syncedPromise(disk, step), E: step.E, T: step.T}.Apply(&r.spec)
 	r.repeatVotes(s.node)
 	return r.compareState(at, &found[0])

@@ -134,7 +134,7 @@ func (r *Run) Wipe(at core.Seat) {
 	r.enterBranchOf(at)
 	s := &r.seats[at]
 	r.replaceNode(s)
-	*s = seat{node: s.node, spare: s.spare, replaced: true}
+	*s = seat{node: s.node, spare: s.spare, highestCommit: s.highestCommit, replaced: true}
 }
 
 // replaceNode gives the seat a node in the initial state. A member that has made a promise keeps its
@@ -156,7 +156,7 @@ func (r *Run) replaceNode(s *seat) {
 func (r *Run) copyNode(to, from proved.Node) {
 	s := &r.spec
 	for _, variable := range []*proved.Map[int64]{&s.Promised, &s.Commit, &s.Epoch, &s.DiskPromise, &s.DiskEpoch, &s.DiskPeriod,
-		&s.Snapshot, &s.Clock, &s.Grant, &s.GrantEnd} {
+		&s.DiskCommit, &s.Snapshot, &s.Clock, &s.Grant, &s.GrantEnd} {
 		variable.Set(to, variable.At(from))
 	}
 	for _, variable := range []*proved.Map[proved.Map[int64]]{&s.Accepted, &s.Value, &s.DiskBallot} {

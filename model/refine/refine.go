@@ -12,6 +12,7 @@
 //	step.go        checking one event
 //	disk.go        writes, and the moment at which they become durable
 //	catchup.go     catching up with committed instances
+//	repair.go      the repair of a corrupt log
 //	lease.go       clocks and grants
 //	members.go     the voters of each epoch
 //	invariants.go  evaluating the invariants
@@ -65,8 +66,8 @@ type Run struct {
 	// requests holds the end of the requested lease, by ballot and heartbeat round.
 	requests proved.Map[proved.Map[proved.Time]]
 
-	// maySalvage is set once the logs may contain chosen entries that no node has sent as committed.
-	maySalvage bool
+	// unknownEntries is set once the logs may contain entries of which the specification has no record.
+	unknownEntries bool
 
 	// inherited is the commit index with which a recovered cluster has started.
 	inherited proved.Inst
@@ -91,6 +92,8 @@ type seat struct {
 	// lostCommit is the highest commit index that the node had before it recovered less from a damaged disk.
 	// That index may still be on the disk, and is recovered again once the entries below it are repaired.
 	lostCommit proved.Inst
+	// highestCommit is the highest commit index that the machine has had with any of its disks.
+	highestCommit proved.Inst
 	// offset converts the clock of the current process to the node's clock, which never runs backwards.
 	offset proved.Time
 	// proposed is the instance of the latest proposal of the process.

@@ -21,6 +21,7 @@ func (r *Run) Step(at core.Seat, voter bool, now core.Time, e *core.Event) strin
 		return r.explain(at, describeEvent(e), violated)
 	}
 	r.sendCommitted(s.node, committed)
+	s.highestCommit = max(s.highestCommit, r.spec.Commit.At(s.node))
 	// The commit index is still advancing during ActSetting, and reads report no state.
 	if e.Action == core.ActSetting || e.Action.IsRead() {
 		return ""
@@ -53,7 +54,10 @@ func (r *Run) checkConventions(at core.Seat, voter bool, e *core.Event) string {
 		if i := proved.Inst(e.Instance); e.Action == core.ActAccept && r.spec.Accepted.At(s.node).At(i) == b && r.spec.Value.At(s.node).At(i) != 0 {
 			return "it has already accepted that instance in that ballot"
 		}
-	case core.ActConfirm:
+	case core.ActConfirm, core.ActHearLoss:
+		if e.Action == core.ActHearLoss && !r.reliesOnVote(s.node, e) {
+			break
+		}
 		id := r.configurationOf(s.node).memberAt(at)
 		if !voter || id == 0 {
 			return "it is not a voter, or its disk is not the voter's"
@@ -128,7 +132,10 @@ func (r *Run) execute(at core.Seat, e *core.Event) *violation {
 	case core.ActLearn:
 		return take(r, proved.LearnCommit{N: n, B: b, K: i})
 	case core.ActTake:
-		return r.takeChosen(proved.Take{N: n, B: b, I: i, V: v})
+		r.assumeSent(b, i, v)
+		return take(r, proved.Take{N: n, B: b, I: i, V: v})
+	case core.ActSalvage, core.ActSendLoss, core.ActHearLoss, core.ActMend:
+		return r.executeRepair(n, e)
 	case core.ActInstall:
 		return take(r, proved.Install{N: n, K: i})
 	case core.ActHandOver:

@@ -72,7 +72,7 @@ func (r recorder) LeaseRead(n *cluster.Node, offered oracle.ReadState, i core.In
 
 // Traced records a protocol action.
 func (r recorder) Traced(n *cluster.Node, e *core.Event) {
-	if !e.Action.IsRead() {
+	if !e.Action.IsRead() && !e.Action.IsRepair() {
 		r.trace.note(n, Action, *e)
 	}
 	r.Observer.Traced(n, e)

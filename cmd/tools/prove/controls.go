@@ -58,9 +58,10 @@ func (c control) run(ctx context.Context, z3 solver, holds func(obligation, smt.
 
 // tour lists actions in an order in which they can happen, starting in the initial state.
 var tour = strings.Fields(`StartElection SyncHardState Promise SyncHardState BecomeMaster Follow
-	Propose Accept SyncEntry SyncEntry Commit LearnCommit Send Salvage Take Collapse Install
+	Propose Accept SyncEntry SyncEntry Commit LearnCommit Send
+	RecordCommit Restart Salvage SendLoss HearLoss Take Mend Collapse Install
 	Tick LeaseRequest LeaseGrant SendGrant LeaseGrant SendGrant LeaseHold Read BeginRead AskReadIndex AnswerReadIndex FinishRead
-	AwaitVoters AskReadIndex Confirm AnswerConfirmed Jump StepDown HandOver Release Drop Switch Restart`)
+	AwaitVoters AskReadIndex Confirm AnswerConfirmed Jump StepDown HandOver Release Drop Switch`)
 
 // checkTour verifies that the proof is not vacuous. It asks for constants that satisfy the
 // assumptions, and for a behaviour that consists of the named actions.

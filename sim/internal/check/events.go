@@ -172,7 +172,7 @@ func (c *Checker) AfterInput(n *cluster.Node, in *cluster.Input) {
 // Traced implements cluster.LoopObserver.
 func (c *Checker) Traced(of *cluster.Node, e *core.Event) {
 	n := c.node(of)
-	if e.Action.IsRead() {
+	if e.Action.IsRead() || e.Action.IsRepair() {
 		n.checkStep(e)
 		return
 	}

@@ -27,8 +27,8 @@ func (n *node) checkMessage(env *core.Envelope) {
 	}
 }
 
-// checkAction checks a spec action other than a read. The event includes the node's state after the
-// action.
+// checkAction checks a spec action other than a step of a read or of a repair. The event includes the
+// node's state after the action.
 func (n *node) checkAction(e *core.Event) {
 	w := n.W
 	now := n.Clk.At(w.Now)

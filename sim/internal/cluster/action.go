@@ -8,6 +8,10 @@ import (
 // traced is called for each action of the TLA+ specification that the node's process performs.
 func (n *Node) traced(e core.Event) {
 	w := n.W
+	if e.Action.IsRepair() { // these events only explain an ActTake or a message, which the trace already contains
+		w.Checks.Traced(n, &e)
+		return
+	}
 	n.joinIfCommitted(&e)
 	w.Checks.Traced(n, &e)
 	if e.Action.IsRead() {

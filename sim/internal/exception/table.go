@@ -62,8 +62,10 @@ var (
 		Checks: []string{"spec-step"},
 		Rule: "Restart recovers at least the state that was synced, and a later restart may regain the commit index " +
 			"that was lost. For an entry that it has to commit again, the node may follow a ballot as if it were still " +
-			"in the epoch of that entry. All other guards apply.",
-		Period: "While the disk is corrupt. For Follow, until the node has regained its commit index.",
+			"in the epoch of that entry. Its recorded commit index needs no RecordCommit, and its peers may take chosen " +
+			"entries with a ballot in which no node has sent them. All other guards apply.",
+		Period: "While the disk is corrupt. For Follow, until the node has regained its commit index. For Take, the rest " +
+			"of the run.",
 		Reason: "The specification covers only the loss of single entries above the checkpoint.",
 	})
 	ForgetfulVoter = define(Exception{

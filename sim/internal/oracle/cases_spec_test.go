@@ -142,6 +142,39 @@ func afterBoundary() *scriptedRun {
 	return p.takes(0, enters, nil).takes(2, enters, nil)
 }
 
+// restartsCorrupt restarts a node with commit index 0, from a corrupt log that claims to be chosen up to the given
+// instance. The node has not read any of its entries yet.
+func (p *scriptedRun) restartsCorrupt(seat core.Seat, chosen core.Instance) *scriptedRun {
+	e := core.Event{Action: core.ActRestart, Promised: p.state[seat].Promised, Role: core.RoleFollower, Chosen: chosen}
+	p.pos[seat] = 0
+	p.state[seat] = e
+	p.found = Earlier(p.found, p.s.Restarted(seat, refine.Disk{Damaged: true}, p.now, []core.Event{e}))
+	return p
+}
+
+// repairs lets a node take a step of a repair for instance 1 and the value 7.
+func (p *scriptedRun) repairs(seat core.Seat, action core.Action, b core.Ballot) *scriptedRun {
+	return p.takes(seat, core.Event{Action: action, Ballot: b, Instance: 1, ValueHash: 7}, nil)
+}
+
+// copies lets a node commit the value 7 for instance 1 from an entry of the given ballot.
+func (p *scriptedRun) copies(seat core.Seat, b core.Ballot) *scriptedRun {
+	take := core.Event{Action: core.ActTake, Ballot: b, Instance: 1, ValueHash: 7}
+	return p.takes(seat, take, func(e *core.Event) { e.Commit = 1 })
+}
+
+// chosenInSecondBallot is a run in which node 0 has proposed the value 7 for instance 1 in the first ballot, and
+// only has that entry. Node 1 has committed the value in the second ballot, with the vote of node 2.
+func chosenInSecondBallot() (p *scriptedRun, first, second core.Ballot) {
+	p, first = elected()
+	second = Ballot(2, 2)
+	p.proposes(0, first, 1, 7).syncs(0)
+	p.takes(0, core.Event{Action: core.ActStepDown, Ballot: first}, func(e *core.Event) { e.Role = core.RoleFollower })
+	p.campaigns(1, 2, second, 2).leads(1, second, 0b110)
+	p.proposes(1, second, 1, 7).syncs(1).accepts(2, second, 1, 7).syncs(2).commits(1, second, 1)
+	return p, first, second
+}
+
 var stepCases = []Case{
 	{Flaw: "a node restarts with a value that no use of its ballot has proposed", Run: func(flawed bool) *Violation {
 		p, b := withReusedBallot()
@@ -289,8 +322,73 @@ var stepCases = []Case{
 		if !flawed {
 			p.commits(0, b, 1)
 		}
-		p.restarts(1, b, core.Event{Action: core.ActHeld, Ballot: b, Instance: 1})
-		return p.takes(1, core.Event{Action: core.ActTake, Ballot: b, Instance: 1, ValueHash: 7}, func(e *core.Event) { e.Commit = 1 }).found
+		return p.restartsCorrupt(1, 0).copies(1, b).found
+	}},
+	{Flaw: "a corrupt log records a commit index that its node never had", Run: func(flawed bool) *Violation {
+		p, _, _ := chosenInSecondBallot()
+		return p.restartsCorrupt(Pick[core.Seat](flawed, 2, 1), 1).found
+	}},
+	{Flaw: "a node salvages an entry above the recorded commit index", Run: func(flawed bool) *Violation {
+		p, _, second := chosenInSecondBallot()
+		p.restartsCorrupt(1, Pick[core.Instance](flawed, 0, 1))
+		return p.repairs(1, core.ActSalvage, second).copies(1, second).found
+	}},
+	{Flaw: "a node salvages an entry that a higher ballot has replaced", Run: func(flawed bool) *Violation {
+		p, first, second := chosenInSecondBallot()
+		return p.restartsCorrupt(1, 1).repairs(1, core.ActSalvage, Pick(flawed, first, second)).found
+	}},
+	{Flaw: "a node salvages a value that its ballot has not proposed", Run: func(flawed bool) *Violation {
+		p, _, second := chosenInSecondBallot()
+		salvage := core.Event{Action: core.ActSalvage, Ballot: second, Instance: 1, ValueHash: Pick[uint64](flawed, 8, 7)}
+		return p.restartsCorrupt(1, 1).takes(1, salvage, nil).found
+	}},
+	{Flaw: "a disk that counts as a new node salvages an entry below the committing ballot", Run: func(flawed bool) *Violation {
+		p, first, second := chosenInSecondBallot()
+		p.s.Wiped(1)
+		p.state[1].Promised = core.Ballot{}
+		return p.restartsCorrupt(1, 1).repairs(1, core.ActSalvage, Pick(flawed, first, second)).found
+	}},
+	{Flaw: "a node reports the loss of an entry above the recorded commit index", Run: func(flawed bool) *Violation {
+		p, _, second := chosenInSecondBallot()
+		return p.restartsCorrupt(1, Pick[core.Instance](flawed, 0, 1)).repairs(1, core.ActSendLoss, second).found
+	}},
+	{Flaw: "a node reports a loss with a bound below the ballot of its entry", Run: func(flawed bool) *Violation {
+		p, first, second := chosenInSecondBallot()
+		return p.restartsCorrupt(1, 1).repairs(1, core.ActSendLoss, Pick(flawed, first, second)).found
+	}},
+	{Flaw: "a node acts on a loss that no peer has reported", Run: func(flawed bool) *Violation {
+		p, _, second := chosenInSecondBallot()
+		p.restartsCorrupt(1, 1)
+		if !flawed {
+			p.repairs(1, core.ActSendLoss, second)
+		}
+		return p.repairs(2, core.ActHearLoss, second).copies(2, second).found
+	}},
+	{Flaw: "a peer's loss makes a node commit an entry that it has lost too", Run: func(flawed bool) *Violation {
+		p, _, second := chosenInSecondBallot()
+		p.restartsCorrupt(1, 1).repairs(1, core.ActSendLoss, second)
+		p.restarts(2, second, core.Event{Action: core.ActHeld, Ballot: second, Instance: 1, ValueHash: Pick[uint64](flawed, 0, 7)})
+		return p.repairs(2, core.ActHearLoss, second).found
+	}},
+	{Flaw: "a peer's loss makes a node commit an entry below the bound", Run: func(flawed bool) *Violation {
+		p, _, second := chosenInSecondBallot()
+		p.restartsCorrupt(1, 1).repairs(1, core.ActSendLoss, second)
+		return p.repairs(Pick[core.Seat](flawed, 0, 2), core.ActHearLoss, second).found
+	}},
+	{Flaw: "a node changes the ballot of an entry that it has not committed", Run: func(flawed bool) *Violation {
+		p, _, second := chosenInSecondBallot()
+		if !flawed {
+			p.copies(0, second)
+		}
+		return p.repairs(0, core.ActMend, second).found
+	}},
+	{Flaw: "a node stores a chosen value with a ballot that has not proposed it", Run: func(flawed bool) *Violation {
+		p, b := elected()
+		p.proposes(0, b, 1, 7).syncs(0).accepts(1, b, 1, 7).syncs(1).commits(0, b, 1)
+		next := Ballot(2, 2)
+		p.campaigns(1, 2, next, 2).leads(1, next, 0b110).proposes(1, next, 1, 7).syncs(1)
+		p.restarts(1, next, heldAt(1, next)).copies(1, b)
+		return p.repairs(1, core.ActMend, Pick(flawed, Ballot(3, 2), next)).copies(2, next).found
 	}},
 	{Flaw: "a restart has forgotten a vote", Run: func(flawed bool) *Violation {
 		p, b := elected()

@@ -11,27 +11,28 @@ import (
 )
 
 // repairScenarios returns the scenarios in which the logs of a majority lose entries.
-func repairScenarios() []Scenario {
-	// Without checkpoints, every entry is needed after a restart.
-	logOnly := func(nodes int) func(*config.Options) {
-		return func(o *config.Options) {
-			o.Nodes = nodes
-			o.MaxEntries = 0
-			o.FreezeEntries = 0
-			o.Period = 1000
-		}
+// withoutCheckpoints returns the options for a cluster that needs every entry after a restart.
+func withoutCheckpoints(nodes int) func(*config.Options) {
+	return func(o *config.Options) {
+		o.Nodes = nodes
+		o.MaxEntries = 0
+		o.FreezeEntries = 0
+		o.Period = 1000
 	}
+}
+
+func repairScenarios() []Scenario {
 	return []Scenario{
 		{Name: "every-log", About: "every log loses two batches with thousands of entries after them, and the cluster recovers by itself",
-			Bug: "loss-unbounded", script: func(s *stage.Stage) string { return runEveryLog(s, 6000) }, opts: logOnly(3)},
+			Bug: "loss-unbounded", script: func(s *stage.Stage) string { return runEveryLog(s, 6000) }, opts: withoutCheckpoints(3)},
 		{Name: "both-logs", About: "both logs of a cluster of two lose batches near their ends, and the cluster recovers by itself",
-			Bug: "loss-unbounded", script: func(s *stage.Stage) string { return runEveryLog(s, 0) }, opts: logOnly(2)},
+			Bug: "loss-unbounded", script: func(s *stage.Stage) string { return runEveryLog(s, 0) }, opts: withoutCheckpoints(2)},
 		{Name: "damage-and-members", About: "every log loses batches before, at or after a change of voters, and the new voters recover by themselves",
-			Bug: "loss-unbounded", script: runDamageAndMembers, opts: func(o *config.Options) { logOnly(3)(o); spares(1)(o) }},
+			Bug: "loss-unbounded", script: runDamageAndMembers, opts: func(o *config.Options) { withoutCheckpoints(3)(o); spares(1)(o) }},
 		{Name: "lost-vote", About: "a voter loses the only reachable copy of a chosen entry: the cluster names the instance and waits for the other copy",
-			Bug: "lost-is-empty,repaired-too-early", script: runLostVote, opts: logOnly(3)},
+			Bug: "lost-is-empty,repaired-too-early", script: runLostVote, opts: withoutCheckpoints(3)},
 		{Name: "outranked", About: "a voter loses a chosen entry and its peer holds an older one: the cluster waits instead of using the older entry",
-			Bug: "any-report", script: runOutranked, opts: logOnly(3)},
+			Bug: "any-report", script: runOutranked, opts: withoutCheckpoints(3)},
 	}
 }
 
