@@ -110,7 +110,7 @@ func TestRecoverDropsUnreadableKeysOfTheOnlyNodeOnRequest(t *testing.T) {
 
 	c.WaitHealthy()
 	c.MustFail("--timeout", "2s", "get", key)
-	c.WaitForAdvice(`arakoon cluster recover`)
+	c.WaitForAdvice(`the store is damaged.*arakoon cluster recover`)
 	require.Contains(t, c.MustRun("get", storedKey(0)), marker(storedKey(0)))
 
 	c.StopNodes(node0)
@@ -144,7 +144,8 @@ func TestRecoverMergesStoresThatEachHaveABadPage(t *testing.T) {
 	}
 
 	c.StartNodes(c.Names()...)
-	c.WaitForAdvice(`arakoon cluster recover`)
+	// A cluster that is merely starting also mentions that command, as its last resort.
+	c.WaitForAdvice(`no other node has an intact store.*arakoon cluster recover`)
 	c.MustFail("--timeout", "2s", "node", "spare", node1)
 	require.NoError(t, c.Failed())
 
