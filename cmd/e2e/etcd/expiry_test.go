@@ -65,11 +65,12 @@ func (l login) dialWithoutPassword(t *testing.T) *grpc.ClientConn {
 	return login{urls: l.urls, ca: l.ca}.dial(t).ActiveConnection()
 }
 
-// newTokenClient logs in on conn.
+// newTokenClient logs in on conn, and gets another token than any earlier call.
 func newTokenClient(t *testing.T, conn *grpc.ClientConn, l login) tokenClient {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*harness.Timeout)
 	t.Cleanup(cancel)
+	time.Sleep(time.Millisecond) // two logins of a user in the same millisecond get the same token
 	response, err := pb.NewAuthClient(conn).Authenticate(ctx, &pb.AuthenticateRequest{Name: l.user, Password: l.password})
 	require.NoError(t, err)
 	return tokenClient{conn, metadata.AppendToOutgoingContext(ctx, rpctypes.TokenFieldNameGRPC, response.Token)}
