@@ -96,6 +96,9 @@ type Recovery struct {
 	// Clone makes the new cluster independent of the old one. It then has no ancestors and knows
 	// neither the old addresses nor the old archive.
 	Clone bool
+	// Alone lets the survivor elect itself at once. Otherwise it waits until a majority of the former voters,
+	// or of Voters, has joined it.
+	Alone bool
 	// Voters, if not empty, replaces the old membership. The new cluster then takes its members and
 	// their addresses from this list only. IDs and incarnations are ignored.
 	Voters []Member
@@ -182,12 +185,14 @@ func (r *Recovery) genesis(old Membership, survivor Member, lineage Lineage) *Ge
 	g := &Genesis{ClusterID: r.Genesis.ClusterID, Cluster: r.Cluster, Alpha: cmp.Or(r.Genesis.Alpha, DefaultAlpha), Delta: r.Genesis.Delta,
 		Rule: r.Genesis.Rule, Version: Version, Start: r.Start}
 	g.Voters = []Voter{{Name: survivor.Name, Member: survivor.ID, Incarnation: survivor.Incarnation, Datacentre: survivor.Datacentre}}
-	for _, v := range withoutMember(slices.Concat(old.Voters, old.Learners), survivor.Name) {
-		if old.Voter(v.Name) != nil || r.Genesis.AwaitsReturn(old, v.Name) {
-			g.Returning = append(g.Returning, v.Name)
-		}
+	voters := r.intendedVoters(old)
+	g.Returning = slices.DeleteFunc(slices.Clone(voters), func(name string) bool { return name == survivor.Name })
+	if len(g.Returning) == 0 {
+		g.Returning = nil // as after decoding
+	} else if !r.Alone {
+		// The survivor is part of the majority only if it is one of the voters. It may have been a learner.
+		g.Awaited = uint8(len(voters)/2 + 1 - (len(voters) - len(g.Returning)))
 	}
-	slices.Sort(g.Returning)
 	if r.Clone {
 		return g
 	}
@@ -199,6 +204,18 @@ func (r *Recovery) genesis(old Membership, survivor Member, lineage Lineage) *Ge
 	}
 	g.Ancestors = withAncestor(g.Ancestors, r.ancestor(lineage))
 	return g
+}
+
+// intendedVoters returns the sorted names of the voters of old, including those that an earlier recovery has
+// yet to promote.
+func (r *Recovery) intendedVoters(old Membership) (names []string) {
+	for _, v := range slices.Concat(old.Voters, old.Learners) {
+		if old.Voter(v.Name) != nil || r.Genesis.AwaitsReturn(old, v.Name) {
+			names = append(names, v.Name)
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 // ancestor describes the old cluster, whose barriers up to r.Through are in lineage.

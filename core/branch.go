@@ -1,9 +1,6 @@
 package core
 
-import (
-	"bytes"
-	"time"
-)
+import "bytes"
 
 // This file keeps the branches of the log apart. A branch is one sequence of chosen values, and
 // messages for operators call it a "history".
@@ -26,29 +23,25 @@ import (
 //     in the log, and it misses a conflict if both branches have the same value there. Batches and
 //     freeze points differ between masters, but the entries of a membership change can be equal.
 //
-// The branch of a master that holds a majority's lease wins, whatever its length. A node that
-// finds a conflict asks the peer whether it is such a master. Only then is the node superseded, and
-// its host sets the files aside. A peer that is merely ahead has no conflict and is learned from.
-// If no branch has a majority, all nodes keep their files and wait for an operator.
+// No node can know which branch is the right one. The longer branch may be the stale one, and so may the
+// branch that has a master. A node with proof of a conflict therefore becomes obsolete, and so does every
+// member that it reaches (see succession.go). All of them keep their files until an operator recovers the
+// cluster from one branch. A peer that is merely ahead has no conflict and is learned from.
 //
-// Sometimes only one of two nodes has the evidence. Once it has reported the conflict, the other node
-// drops its messages too. Until then, that node may follow the master of another branch.
-//
-// A rollback of all disks leaves no evidence and cannot be detected.
+// A conflict cannot arise without a rollback (spec: T_NoFalseConflict). A rollback of all disks leaves no
+// evidence and cannot be detected.
 
+// Only release 0.3.0 sends these two messages. It let the branch with a serving master win, so it keeps its
+// files as long as it gets no response.
 type (
-	// Compare asks whether the recipient is a master that holds the lease. The sender has found a
-	// conflict between their branches if Conflict is set, and has otherwise been notified of one.
-	// ProcessID and SentAt identify the request. SentAt is a reading of the sender's clock.
+	// Compare asks whether the recipient is a master that holds the lease. Conflict is set if the sender has
+	// proof of a conflict between their branches.
 	Compare struct {
 		ProcessID uint64
 		SentAt    Time
 		Conflict  bool
 	}
-	// CompareReply is the response to a Compare, whose ProcessID and SentAt it echoes. Serving
-	// reports that the sender holds the master lease, and has renewed it since the conflict began.
-	// ConflictFrom is the first instance at which the sender found the branches to differ, or 0 if it
-	// found no conflict.
+	// CompareReply is the response to a Compare. Its fields are ignored.
 	CompareReply struct {
 		ProcessID    uint64
 		SentAt       Time
@@ -67,20 +60,14 @@ func (*CompareReply) Kind() MessageKind { return KindCompareReply }
 // cluster whose branch conflicts with the local one.
 const RefusedConflict = "conflicting history"
 
-// Conflict describes the part of a node's log that the cluster has abandoned.
-type Conflict struct {
-	Master string // name of the master whose branch has won
-	// From is the first instance that is known to differ, and Through is the last instance that the
-	// node holds.
-	From, Through Instance
-}
-
 // branch holds the evidence about this node's own branch, apart from the Lineage.
 type branch struct {
 	// sums is a ring with the checksums of the most recently chosen values, indexed by instance
 	// modulo keptSums. It is nil until the first checksum is recorded.
-	sums       []instanceSum
-	superseded *Conflict
+	sums []instanceSum
+	// conflicting is the set of peers whose branch this process has found to conflict with its own. It is
+	// empty unless the node is obsolete.
+	conflicting SeatSet
 }
 
 type instanceSum struct {
@@ -92,60 +79,24 @@ type instanceSum struct {
 // the log (see Feed.Previous).
 const keptSums = 64
 
-// peerConflict tracks a conflict between the branches of a peer and of this node.
-type peerConflict struct {
-	disk Incarnation // the peer's disk, or zero if there has been no conflict
-	// since and lastAt are the times of the first and the latest sign of the conflict.
-	since, lastAt Time
-	askAt         Time // earliest time of the next Compare
-	// servingUntil is the time until which the peer counts as a master with a majority's lease.
-	servingUntil Time
-	// refuted is a checksum from the peer that differs from the chosen value in this node's log.
-	refuted instanceSum
-	// known is set if this node has found chosen values to differ, or the peer has reported a conflict.
-	// It is cleared by a CompareReply that shows no conflict.
-	known bool
-	// disputed is an uncommitted value of this node that contradicts the peer's chosen values. The peer
-	// cannot see that conflict, so no response clears it.
-	disputed instanceSum
-}
-
-// compareSeries describes the Compare messages that a peer has sent about one conflict.
-type compareSeries struct {
-	since Time // arrival of the first message
-	until Time // time from which a message starts a new series
-}
-
 // Branch returns the summary of this node's chosen entries that it sends with every message.
 func (n *Node) Branch() Branch {
 	return Branch{Commit: n.learner.commit, Sum: n.sumAt(n.learner.commit), Lineage: n.locality.setting.Lineage}
 }
 
-// Superseded returns the conflict for which this node has left the cluster, or nil if there is none.
-// A superseded node ignores all messages. The host must set its files aside and start it again empty.
-func (n *Node) Superseded() *Conflict { return n.branch.superseded }
+// StoppedByConflict reports whether this node is obsolete because two branches exist, either within its cluster
+// or in two clusters that were recovered from the same one. It need not have found the conflict itself.
+func (n *Node) StoppedByConflict() bool { return n.acceptor.voidID == conflictID }
 
-// ConflictingPeers returns the names of the peers whose branch has recently been found to conflict
-// with this node's.
+// ConflictingPeers returns the names of the peers whose branch this process has found to conflict with its
+// own. It returns nil unless the node is obsolete.
 func (n *Node) ConflictingPeers() (names []string) {
 	for seat := range Seat(len(n.learner.peers)) {
-		if n.recentConflict(seat) {
+		if n.branch.conflicting.Has(seat) {
 			names = append(names, n.NameOf(seat))
 		}
 	}
 	return names
-}
-
-// recentConflict reports whether the peer's latest message that could show a conflict did so.
-func (n *Node) recentConflict(seat Seat) bool {
-	c := &n.learner.peers[seat].conflict
-	return !c.disk.IsZero() && n.now <= c.lastAt.Add(n.conflictMemory())
-}
-
-// conflictMemory returns the longest pause between two signs of one conflict. A node that gets no entries
-// asks the voters in turn, and waits up to a disk timeout for each.
-func (n *Node) conflictMemory() time.Duration {
-	return time.Duration(len(n.members.Voters)+1) * n.cfg.diskTimeout()
 }
 
 // barrierTag returns the tag for this node's barriers. It differs between processes, so that a
@@ -168,61 +119,15 @@ func (n *Node) sumAt(i Instance) uint32 {
 	return n.branch.sums[i%keptSums].sum
 }
 
-// acceptsBranch compares the sender's branch with this node's, and reports whether the message
-// should be processed further. It also handles Compare and CompareReply.
-func (n *Node) acceptsBranch(env *Envelope) bool {
+// provesConflict reports whether the message shows that the chosen values of a node of this cluster differ
+// from this node's log.
+func (n *Node) provesConflict(env *Envelope) bool {
 	if n.identity.genesis == nil || env.Cluster != n.identity.genesis.Cluster {
-		return env.Msg.Kind() != KindCompare && env.Msg.Kind() != KindCompareReply
-	}
-	if c := &n.learner.peers[env.From].conflict; c.disk != env.FromInc {
-		*c = peerConflict{} // the peer has a new disk
-	}
-	from := n.conflictWith(env)
-	switch m := env.Msg.(type) {
-	case *Compare:
-		n.onCompare(env, m, from)
-	case *CompareReply:
-		n.onCompareReply(env, m, from)
-	default:
-		if from == 0 {
-			return !n.refusesKnownConflict(env) && !n.contradictsLog(env)
-		}
-		n.countRefusal(RefusedConflict)
-		n.onConflict(env.From, env.FromInc, from)
-	}
-	return false
-}
-
-// refusesKnownConflict reports whether a message that proves no conflict must be dropped because an
-// earlier one did. This node would otherwise grant leases to the master of another branch, and could
-// take entries or a snapshot from it. A Fetch is still served, because it is how the peer obtains proof.
-//
-// A conflict in an uncommitted entry counts as long as the node holds that value. Otherwise a majority
-// with such entries could keep the peer's lease alive, yield to that lease, and so lose all of its votes.
-func (n *Node) refusesKnownConflict(env *Envelope) bool {
-	c := &n.learner.peers[env.From].conflict
-	if !n.recentConflict(env.From) || env.Msg.Kind() == KindFetch {
 		return false
 	}
-	own := n.acceptor.entry(c.disputed.instance)
-	if !c.known && (own == nil || own.value.Sum() != c.disputed.sum) {
-		return false
-	}
-	n.countRefusal(RefusedConflict)
-	n.askForLease(env.From, false)
-	return true
-}
-
-// conflictWith returns the first instance at which the message proves that the sender's chosen
-// values differ from this node's log, or 0 if it proves no conflict.
-func (n *Node) conflictWith(env *Envelope) Instance {
 	theirs := env.Branch
-	if from, conflict := n.Branch().Conflict(theirs); conflict {
-		return from
-	}
-	refuted := n.learner.peers[env.From].conflict.refuted
-	if sumsDiffer(theirs.Sum, n.sumAt(theirs.Commit)) || theirs.Sum != 0 && refuted == (instanceSum{theirs.Commit, theirs.Sum}) {
-		return theirs.Commit
+	if _, conflict := n.Branch().Conflict(theirs); conflict || sumsDiffer(theirs.Sum, n.sumAt(theirs.Commit)) {
+		return true
 	}
 	switch m := env.Msg.(type) {
 	case *Accept:
@@ -231,8 +136,60 @@ func (n *Node) conflictWith(env *Envelope) Instance {
 		return n.conflictInBallot(m.B, theirs)
 	case *Entries:
 		return n.conflictInEntries(m.Entries)
+	case *Compare:
+		return m.Conflict
 	default:
-		return 0
+		return false
+	}
+}
+
+// onConflict handles a message that proves a conflict. If the message cannot stop this node, the response
+// contains this node's Branch, which can stop the sender.
+//
+// A removed node is not believed. It could otherwise stop the cluster at any time, by forging a message or
+// by starting from an old copy of its disk. Neither is a sender that has not been in contact with this disk.
+func (n *Node) onConflict(env *Envelope) {
+	n.countRefusal(RefusedConflict)
+	switch {
+	case n.Excludes(env.From):
+		n.sendRemoval(env)
+	case env.ToInc != n.cfg.Incarnation:
+		n.replyWithIdentity(env)
+	default:
+		n.stopForConflict(SeatSet(0).With(env.From))
+	}
+}
+
+// onMismatch handles the host's finding that a peer's last chosen value differs from the log.
+func (n *Node) onMismatch(f Feed) {
+	n.countRefusal(RefusedConflict)
+	if peer := f.Envelope.To; !n.Excludes(peer) {
+		n.stopForConflict(SeatSet(0).With(peer))
+	}
+}
+
+// stopForConflict makes this node obsolete, because two branches exist. peers holds the nodes that are known
+// to have the other branch.
+//
+// A node without a vote keeps running while it lacks changes of the members, because the evidence may come
+// from a node that those changes have removed. Such a node would otherwise stop every empty node that joins.
+// Stopped nodes keep sending their evidence, so a true conflict still takes effect after the catch-up.
+func (n *Node) stopForConflict(peers SeatSet) {
+	lacksChanges := n.learner.commit == 0 || n.members.Epoch < n.members.newestEpoch
+	if n.identity.member == 0 && lacksChanges && !n.Obsolete() {
+		return
+	}
+	n.becomeObsolete(conflictID)
+	n.branch.conflicting |= peers
+}
+
+// onConflictNotice handles a member's report that it has stopped because of a conflict.
+//
+// A member that has missed a removal may have believed the removed node, so its report does not count. If its
+// own branch conflicts, provesConflict has already found that.
+func (n *Node) onConflictNotice(env *Envelope) {
+	if env.Branch.Commit >= n.members.Instance || n.members.removals() == 0 {
+		n.stopForConflict(0)
 	}
 }
 
@@ -240,27 +197,27 @@ func (n *Node) conflictWith(env *Envelope) Instance {
 //
 // A master that was rolled back can use a ballot for the second time. This node would then mistake
 // the entries that it accepted in the abandoned branch for that master's proposals.
-func (n *Node) conflictInBallot(b Ballot, masters Branch) Instance {
+func (n *Node) conflictInBallot(b Ballot, masters Branch) bool {
 	for i := n.learner.commit + 1; i <= min(masters.Commit, n.acceptor.last()); i++ {
 		if e := n.acceptor.entry(i); e != nil && e.ballot == b && masters.excludes(i, e.value) {
-			return i
+			return true
 		}
 	}
-	return 0
+	return false
 }
 
 // conflictInEntries compares chosen entries from a peer with the entries that this node holds. Within
 // one branch, a value that is accepted in the same or a higher ballot equals the chosen value.
-func (n *Node) conflictInEntries(entries []Entry) Instance {
+func (n *Node) conflictInEntries(entries []Entry) bool {
 	for _, e := range entries {
 		if sum := n.sumAt(e.Instance); sum != 0 && sum != e.Value.Sum() {
-			return e.Instance
+			return true
 		}
 		if own := n.acceptor.entry(e.Instance); own != nil && !own.ballot.Less(e.Ballot) && !bytes.Equal(own.value, e.Value) {
-			return e.Instance
+			return true
 		}
 	}
-	return 0
+	return false
 }
 
 // contradictsLog reports whether the message proposes a value that no master of this node's branch
@@ -270,7 +227,7 @@ func (n *Node) conflictInEntries(entries []Entry) Instance {
 // because the proposed value need not be chosen.
 func (n *Node) contradictsLog(env *Envelope) bool {
 	m, ok := env.Msg.(*Accept)
-	if !ok {
+	if !ok || env.Cluster != n.Cluster() {
 		return false
 	}
 	for k, v := range m.Values {
@@ -285,126 +242,6 @@ func (n *Node) contradictsLog(env *Envelope) bool {
 		}
 	}
 	return false
-}
-
-// onMismatch handles the host's finding that a peer's last chosen value differs from the log.
-func (n *Node) onMismatch(f Feed) {
-	peer := f.Envelope.To
-	n.countRefusal(RefusedConflict)
-	n.onConflict(peer, f.Envelope.ToInc, f.From-1)
-	n.learner.peers[peer].conflict.refuted = instanceSum{f.From - 1, f.Previous}
-}
-
-// onConflict handles proof that a peer's branch differs from this node's at instance from. The node
-// is superseded if the peer is known to hold the master lease, and otherwise asks whether it does.
-//
-// A node that holds or has granted a lease within its own branch does not yield. Both branches
-// can have a majority if the voters have changed in one of them, and each could otherwise make the
-// other set its files aside.
-func (n *Node) onConflict(peer Seat, disk Incarnation, from Instance) {
-	c := n.noteConflict(peer, disk)
-	c.known = c.known || from <= n.Branch().through()
-	if own := n.acceptor.entry(from); own != nil {
-		c.disputed = instanceSum{from, own.value.Sum()}
-	}
-	if n.now >= c.servingUntil || n.followsMaster() && n.Master() != peer {
-		n.askForLease(peer, true)
-		return
-	}
-	n.stepDown()
-	n.branch.superseded = &Conflict{Master: n.NameOf(peer), From: from, Through: n.acceptor.last()}
-}
-
-func (n *Node) noteConflict(peer Seat, disk Incarnation) *peerConflict {
-	c := &n.learner.peers[peer].conflict
-	if c.disk != disk || !n.recentConflict(peer) {
-		*c = peerConflict{disk: disk, since: n.now}
-	}
-	c.lastAt = n.now
-	return c
-}
-
-// askForLease sends a Compare to a peer with a conflicting branch, at most five times per lease
-// period.
-func (n *Node) askForLease(peer Seat, proven bool) {
-	c := &n.learner.peers[peer].conflict
-	if n.now < c.askAt {
-		return
-	}
-	c.askAt = n.now.Add(n.cfg.LeasePeriod / 5)
-	n.sendToDisk(peer, c.disk, &Compare{ProcessID: n.cfg.ProcessID, SentAt: n.now, Conflict: proven})
-	n.probeNonVoters(peer)
-}
-
-// probeNonVoters looks for the master of another branch among the nodes that do not vote in this
-// one, unless this branch has a master. If the voters have changed in either branch, that master
-// and this node may have no other reason to contact each other.
-func (n *Node) probeNonVoters(except Seat) {
-	for seat := range Seat(len(n.cfg.Seats)) {
-		if seat != n.cfg.Self && seat != except && n.voter(seat) == nil && !n.followsMaster() {
-			n.send(seat, &Probe{ProcessID: n.cfg.ProcessID})
-		}
-	}
-}
-
-func (n *Node) sendToDisk(peer Seat, disk Incarnation, msg Message) {
-	env := n.envelope(peer, msg)
-	env.ToInc = disk
-	n.effects.Send = append(n.effects.Send, env)
-}
-
-// onCompare responds to a Compare. from is the instance at which this node sees a conflict with the
-// sender, or 0. The node asks in return even if only the sender has the evidence, because it may be
-// the side that has to yield.
-func (n *Node) onCompare(env *Envelope, m *Compare, from Instance) {
-	n.replyToCompare(env, m, from)
-	switch {
-	case from != 0:
-		n.onConflict(env.From, env.FromInc, from)
-	case m.Conflict && n.addressedToThisDisk(env):
-		n.noteConflict(env.From, env.FromInc).known = true
-		n.askForLease(env.From, false)
-	}
-}
-
-// replyToCompare claims the lease only if a quorum has renewed it since the peer began to ask. A master whose
-// clock stood still during the rollback would otherwise make the surviving branch set its files aside.
-func (n *Node) replyToCompare(env *Envelope, m *Compare, from Instance) {
-	asked := &n.learner.peers[env.From].compares
-	if n.now >= asked.until {
-		asked.since = n.now
-	}
-	asked.until = n.now.Add(n.conflictMemory())
-	serving := n.now < n.LeaseEnd() && asked.since < n.ConfirmedAt()
-	reply := &CompareReply{ProcessID: m.ProcessID, SentAt: m.SentAt, Serving: serving, ConflictFrom: from}
-	n.sendToDisk(env.From, env.FromInc, reply)
-}
-
-// onCompareReply records that the sender holds the master lease, and acts on any proof of a conflict.
-//
-// The response counts only if the request was sent a full lease period after the conflict was first
-// seen. The master of the abandoned branch keeps its last lease for that long after the rollback,
-// and it could otherwise make the nodes of the surviving branch set their files aside.
-func (n *Node) onCompareReply(env *Envelope, m *CompareReply, from Instance) {
-	c := &n.learner.peers[env.From].conflict
-	if m.ProcessID != n.cfg.ProcessID || m.SentAt > n.now || !n.recentConflict(env.From) || !n.addressedToThisDisk(env) {
-		return
-	}
-	if m.Serving && m.SentAt >= c.since.Add(max(n.cfg.LeasePeriod, n.lease.masterPeriod)) {
-		c.servingUntil = max(c.servingUntil, m.SentAt.Add(n.cfg.diskTimeout()))
-	}
-	if from == 0 && m.ConflictFrom <= n.Branch().through() {
-		from = m.ConflictFrom
-	}
-	c.known = from != 0
-	switch {
-	case from != 0:
-		n.onConflict(env.From, env.FromInc, from)
-	case n.now < c.servingUntil:
-		// The conflict was in entries that this node has not committed. Fetch them again, because
-		// they may have been replaced since.
-		n.fetchNow(env.From, env.Branch.Commit)
-	}
 }
 
 func appendComparison(dst []byte, msg Message) []byte {

@@ -7,7 +7,11 @@ func (n *Node) onDeliver(env *Envelope) {
 		n.countRefusal("wrong seat")
 		return
 	}
-	if n.handleSuccession(env) || n.Superseded() != nil {
+	conflict := n.provesConflict(env)
+	if conflict {
+		n.onConflict(env)
+	}
+	if n.handleSuccession(env) || conflict {
 		return
 	}
 	// A removed node can forge every field except its name, so nothing below may see a refused message.
@@ -15,12 +19,7 @@ func (n *Node) onDeliver(env *Envelope) {
 		n.refuseRemoved(env)
 		return
 	}
-	n.detectFork(env)
-	if !n.acceptsBranch(env) {
-		return
-	}
-	if n.Forked() {
-		n.countRefusal(RefusedOtherIncarnation)
+	if n.contradictsLog(env) {
 		return
 	}
 	n.noteVersion(env)
@@ -83,6 +82,7 @@ func (n *Node) dispatch(env *Envelope) {
 		n.onSpaceMessage(env)
 	case *LogHold, *LogRead, *LogReadReply:
 		n.onArchiveMessage(env)
+	case *Compare, *CompareReply: // see provesConflict
 	default:
 		if n.fromMember(env) && n.fitsRoleAndBallot(env) && n.ballotPlausible(env.From, env.Msg) {
 			n.onMemberMessage(env)
@@ -355,6 +355,13 @@ func isCatchUpRequest(msg Message) bool {
 // send queues a message that the host may send immediately.
 func (n *Node) send(to Seat, msg Message) {
 	n.effects.Send = append(n.effects.Send, n.envelope(to, msg))
+}
+
+// sendToDisk is like send, but addresses the given disk of the peer.
+func (n *Node) sendToDisk(to Seat, disk Incarnation, msg Message) {
+	env := n.envelope(to, msg)
+	env.ToInc = disk
+	n.effects.Send = append(n.effects.Send, env)
 }
 
 // sendAfterSync queues a message that the host must hold until all appends so far are durable.

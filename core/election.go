@@ -31,6 +31,7 @@ type election struct {
 	campaignWhenCaughtUp bool
 	readiness            readiness
 	inMaintenance        bool // an operator is maintaining this node's files
+	alone                bool // an operator has given the input ServeAlone
 	lagBackoff           lagBackoff
 	undecided            undecided
 }
@@ -122,10 +123,10 @@ func (n *Node) followerWake() Time {
 
 // campaignDueAt returns the time at which an eligible follower starts a campaign. The follower
 // waits for its election timeout, and for the expiry of any lease that it may have granted to
-// another node. A former master also waits for its back-off to end, unless no other node is allowed
+// another node, and for the delays of startup.go. A former master also waits for its back-off to end, unless no other node is allowed
 // to become master.
 func (n *Node) campaignDueAt() Time {
-	due := max(n.election.campaignAt, n.lease.freeAt(n.identity.member), n.start.until)
+	due := max(n.election.campaignAt, n.lease.freeAt(n.identity.member), n.start.until, n.catchUp.until)
 	if !n.onlyElectable() {
 		due = max(due, n.election.abstainUntil)
 	}
@@ -142,12 +143,16 @@ func (n *Node) CampaignsAt() Time {
 }
 
 // tickFollower starts a campaign once the election timeout has expired, if this node is allowed to
-// campaign. A voter that cannot become master polls its peers for newly chosen entries instead.
+// campaign. A voter that cannot become master polls its peers for newly chosen entries instead, and the
+// survivor of a new cluster looks for the voters that must join it first.
 func (n *Node) tickFollower() {
 	n.tickRelease()
 	switch {
 	case n.now < n.election.campaignAt:
-	case n.mayCampaign():
+	case n.awaitsVoters():
+		n.contactFormerMembers()
+		n.campaignAfter(n.now, n.cfg.LeasePeriod/5)
+	case n.mayCampaign() && n.now >= n.catchUp.until:
 		n.startPreVote()
 	case n.votesWithoutCampaigning():
 		n.poll()

@@ -273,6 +273,8 @@ func (n *Node) codeIdentity(c *coder) {
 	c.bool(&n.identity.joins)
 	word(c, &n.start.until)
 	word(c, &n.start.replies)
+	c.instance(&n.catchUp.through)
+	word(c, &n.catchUp.until)
 	n.identity.electionQuorum = Majority(n.identity.voters)
 }
 

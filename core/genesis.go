@@ -36,6 +36,8 @@ type Genesis struct {
 	Start     Instance   // last instance of the state with which the cluster started
 	Returning []string   // former voters that the master promotes as they catch up, sorted
 	Ancestors []Ancestor // clusters that this one replaces, oldest first, and none for a clone
+	// Awaited is the number of nodes in Returning that must join before the first election (see founding.go).
+	Awaited uint8
 }
 
 // VoterSeats returns the initial voters, excluding those that were absent at bootstrap.
@@ -78,9 +80,13 @@ var errGenesis = errors.New("core: malformed genesis")
 // Version 1 implies the majority rule and no witnesses. Version 2 adds the quorum rule and the
 // witness flags. Version 3 adds the protocol version as the second byte, where all later versions
 // must keep it. Version 4 adds delta. Version 5 adds the origin of a recovered or cloned cluster.
-const genesisVersion = 5
+// Version 6 adds the number of awaited voters.
+const genesisVersion = 6
 
 func (g *Genesis) version() byte {
+	if g.Awaited != 0 {
+		return 6
+	}
 	if g.Start != 0 {
 		return 5
 	}
@@ -105,7 +111,7 @@ func (g *Genesis) version() byte {
 //	delta u32 (version 4), rule u8 (version 2), number of voters u8
 //	per voter: name, seat u8, member ID u32, incarnation [16]byte, datacentre,
 //	           witness u8 (version 2)
-//	origin (version 5, see appendOrigin)
+//	origin (version 5, see appendOrigin), awaited voters u8 (version 6)
 func EncodeGenesis(dst []byte, g *Genesis) []byte {
 	version := g.version()
 	dst = append(dst, version)
@@ -134,6 +140,9 @@ func EncodeGenesis(dst []byte, g *Genesis) []byte {
 	}
 	if version > 4 {
 		dst = appendOrigin(dst, g)
+	}
+	if version > 5 {
+		dst = append(dst, g.Awaited)
 	}
 	return dst
 }
@@ -172,6 +181,9 @@ func DecodeGenesis(b []byte) (*Genesis, error) {
 	if version > 4 {
 		d.origin(g)
 	}
+	if version > 5 {
+		g.Awaited = d.U8()
+	}
 	if !d.Done() {
 		return nil, fmt.Errorf("%w: %d bytes", errGenesis, len(b))
 	}
@@ -184,6 +196,8 @@ func (g *Genesis) validate() error {
 		return fmt.Errorf("%w: no voters, no cluster incarnation, or invalid alpha or delta", errGenesis)
 	case g.Rule > RuleLocality:
 		return fmt.Errorf("%w: quorum rule %d", errGenesis, g.Rule)
+	case int(g.Awaited) > len(g.Returning):
+		return fmt.Errorf("%w: %d of %d returning voters are awaited", errGenesis, g.Awaited, len(g.Returning))
 	case g.Ancestor(g.Cluster) != nil:
 		return fmt.Errorf("%w: the cluster is its own ancestor", errGenesis)
 	}

@@ -253,6 +253,7 @@ func (n *Node) onIdentity(env *Envelope, m *Identity) {
 			n.learner.peers[env.From].config = peerConfig{m.Voters, n.now}
 		}
 		n.noteAdopted(m.Adopted)
+		n.noteStartCommit(env)
 		checked := *m
 		// m.Acked is the highest ballot and instance that this node has acknowledged to the sender.
 		// Only voters receive acknowledgements, so ignore the field unless the sender is a voter or

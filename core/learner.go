@@ -51,8 +51,6 @@ type peer struct {
 	// removalDueAt is the earliest time at which the peer is sent another Removal, or 0 if the peer
 	// has never been refused as a removed node.
 	removalDueAt Time
-	conflict     peerConflict
-	compares     compareSeries
 }
 
 // minFetchTimeout is the minimum time to wait for the response to a Fetch. The timeout grows when
@@ -85,6 +83,7 @@ func (n *Node) commitThrough(i Instance) {
 func (n *Node) setCommit(i Instance) {
 	n.learner.commit = i
 	n.election.failedElections = 0
+	n.extendCatchUp()
 	n.acceptor.advance(i)
 	n.noteRepairProgress()
 	for k := range n.learner.peers {

@@ -186,6 +186,19 @@ func (v Value) barrierTag() (tag uint32, ok bool) {
 	return binary.LittleEndian.Uint32(v[barrierTagOffset:]), true
 }
 
+// EncodeBranch returns the encoding of br that messages use.
+func EncodeBranch(br Branch) []byte { return appendBranch(nil, br) }
+
+// DecodeBranch decodes the output of EncodeBranch. For malformed input it returns the zero Branch, which
+// conflicts with no other.
+func DecodeBranch(b []byte) Branch {
+	d := newDecoder(b)
+	if br := d.branch(); d.Done() {
+		return br
+	}
+	return Branch{}
+}
+
 func appendBranch(dst []byte, br Branch) []byte {
 	dst = binary.LittleEndian.AppendUint32(appendUint64(dst, uint64(br.Commit)), br.Sum)
 	return appendString(dst, string(br.Lineage))

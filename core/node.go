@@ -31,6 +31,7 @@ type Node struct {
 	space    space
 
 	start      startWait
+	catchUp    startCatchUp
 	succession succession
 
 	log     logTracker
@@ -130,6 +131,8 @@ func (n *Node) onRareInput(in Input) {
 	switch in := in.(type) {
 	case AllowBootstrap:
 		n.identity.forbidden = false
+	case ServeAlone:
+		n.election.alone = true
 	case HandOver:
 		n.onHandOver(in)
 	case Maintenance:

@@ -45,7 +45,7 @@ func (n *Node) readyToLead() bool { return !n.learner.installing && n.eligibleTo
 // eligibleToLead is like readyToLead, but ignores a snapshot installation that is in progress.
 func (n *Node) eligibleToLead() bool {
 	return n.electable().Has(n.cfg.Self) && n.identity.member != 0 && n.identity.allAdopted() && n.votes() &&
-		n.Superseded() == nil && !n.cfg.CatchUpOnly && n.learner.commit+1 >= n.members.Epoch && !n.learner.rebuilding && n.Verdict() != VerdictDiverged
+		!n.cfg.CatchUpOnly && n.learner.commit+1 >= n.members.Epoch && !n.learner.rebuilding && n.Verdict() != VerdictDiverged
 }
 
 // readiness tracks whether a follower is ready to take over as master.

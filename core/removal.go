@@ -26,15 +26,14 @@ func (m Membership) WasRemoved(name string) bool {
 	return slices.Contains(m.Retired, removedName(name)) && m.Find(name) == nil
 }
 
-// mayHaveForgottenRemovals reports whether the list of removed names is full.
-func (m Membership) mayHaveForgottenRemovals() bool {
-	names := 0
+// removals returns the number of removed names that m records. At maxRetired, older names may be missing.
+func (m Membership) removals() (names int) {
 	for _, entry := range m.Retired {
 		if isRemovedName(entry) {
 			names++
 		}
 	}
-	return names >= maxRetired
+	return names
 }
 
 // Excludes reports whether the given node must not receive any data, because it was removed from
@@ -49,7 +48,7 @@ func (n *Node) Excludes(seat Seat) bool {
 		return true
 	default:
 		configured := slices.ContainsFunc(n.members.configured, func(s SeatConfig) bool { return s.Name == name })
-		return !configured && n.members.mayHaveForgottenRemovals()
+		return !configured && n.members.removals() >= maxRetired
 	}
 }
 
@@ -91,33 +90,29 @@ func (n *Node) releasesPromisedBallot(env *Envelope) bool {
 	return transfers && owned && b == n.acceptor.promised && env.Epoch <= n.members.Epoch
 }
 
-// followsMaster reports whether this node is a voter that holds or has granted an unexpired lease.
-func (n *Node) followsMaster() bool { return n.votes() && n.Master() != NoSeat }
-
-// refuseRemoved counts a message from a removed node, and sends that node a Removal at most once
-// per lease period. If this node may be outdated, it still looks for a newer membership at the sender.
-//
-// A Compare still gets its response. A node of an abandoned branch believes no Removal, and without the
-// response it would never yield. Empty nodes would then copy its branch again after each conflict.
+// refuseRemoved counts a message from a removed node and responds to it. If this node may be outdated, it
+// still looks for a newer membership at the sender.
 func (n *Node) refuseRemoved(env *Envelope) {
 	n.countRefusal(RefusedRemoved)
-	if n.Forked() {
-		return
-	}
-	if m, ok := env.Msg.(*Compare); ok && n.matchesClusterAndDisk(env) {
-		n.replyToCompare(env, m, n.conflictWith(env))
-	}
 	if n.mayNeedRemoved(env) {
 		n.noteEpoch(env)
 	}
+	n.sendRemoval(env)
+}
+
+// sendRemoval sends a Removal to the sender of env, at most once per lease period.
+func (n *Node) sendRemoval(env *Envelope) {
 	p := &n.learner.peers[env.From]
 	if n.now < p.removalDueAt {
 		return
 	}
 	p.removalDueAt = n.now.Add(n.cfg.LeasePeriod)
-	reply := n.envelope(env.From, &Removal{Commit: n.learner.commit})
-	reply.ToInc = env.FromInc
-	n.effects.Send = append(n.effects.Send, reply)
+	n.sendToDisk(env.From, env.FromInc, &Removal{Commit: n.learner.commit})
+}
+
+// decidesAlone reports whether this node is the only voter, so that nothing can be chosen without it.
+func (n *Node) decidesAlone() bool {
+	return len(n.members.Voters) == 1 && n.votes() && !n.changingVoters()
 }
 
 // RefusedNodes returns the names of the removed nodes that have recently contacted this node.

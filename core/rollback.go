@@ -1,9 +1,6 @@
 package core
 
-import (
-	"cmp"
-	"math"
-)
+import "cmp"
 
 // This file detects that a node's disk has been replaced by an older image of itself, for example
 // because a virtual machine was rolled back or a directory was restored from a backup. Such a disk
@@ -88,34 +85,5 @@ func (n *Node) restoreVoidID(r Restored) {
 	n.acceptor.voidID = r.ForgottenID
 	if v := n.genesisVoter(r.Genesis); r.Forgotten && v != nil {
 		n.acceptor.voidID = max(n.acceptor.voidID, v.Member)
-	}
-}
-
-// everyID is a sentinel that invalidates all member IDs, so that the node can never vote again. It
-// marks a disk whose log may have diverged from the cluster's log.
-const everyID MemberID = math.MaxUint32
-
-// Forked reports whether this node's log may conflict with the cluster's log. This happens if its
-// disk was rolled back to a time when it was the only voter, and the voters have changed since. The
-// node may then have chosen entries on its own, so it cannot catch up. A forked node permanently
-// stops voting and ignores all messages, including requests for entries.
-func (n *Node) Forked() bool { return n.acceptor.voidID == everyID }
-
-// decidesAlone reports whether this node is the only voter, so that nothing can be chosen without it.
-func (n *Node) decidesAlone() bool {
-	return len(n.members.Voters) == 1 && n.votes() && !n.changingVoters()
-}
-
-// detectFork marks this node's log as diverged from the cluster's if the node is the only voter and
-// a peer reports a change of voters that it did not make. No such change can be chosen without the
-// only voter, so the node's disk must have been rolled back.
-//
-// The report cannot be verified, so it does not count if this node knows the peer as removed. A rollback
-// therefore goes undetected here if all other members were removed before the copy and added again after it.
-func (n *Node) detectFork(env *Envelope) {
-	if env.Epoch > n.members.Epoch && n.matchesClusterAndDisk(env) && n.decidesAlone() {
-		n.stepDown()
-		n.acceptor.voidID = everyID
-		n.append(Record{Kind: RecordForgotten, Instance: n.acceptor.last(), Ballot: Ballot{Member: everyID}})
 	}
 }

@@ -18,13 +18,9 @@ type ballotBump struct {
 // onHigherCommit handles a peer that reports a higher commit index than the master's. The master
 // permanently leaves its ballot, catches up as a follower, and only then campaigns again.
 //
-// There are two exceptions. If the peer fails to deliver the entries, the master stays if it recovered
-// those instances during its election and can still get them chosen in this ballot. If the peer's branch
-// conflicts with the master's log, the master could never catch up, and would step down after each election.
+// If the peer fails to deliver the entries, the master stays if it recovered those instances during its
+// election and can still get them chosen in this ballot.
 func (n *Node) onHigherCommit(from Seat, commit Instance) {
-	if n.recentConflict(from) {
-		return
-	}
 	n.notePeerCommit(from, commit)
 	if n.withholdsEntries(from) && commit < n.proposer.barrier && n.canChoose() {
 		return

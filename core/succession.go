@@ -1,13 +1,14 @@
 package core
 
 import (
+	"cmp"
+	"math"
 	"slices"
-	"time"
 )
 
 // This file stops the members of a cluster that has been replaced by a recovered one (see
-// ancestor.go). The documents for operators call this fencing. Here such a node is called obsolete,
-// because the fence belongs to forwarding.
+// ancestor.go), or that must be replaced because it has two branches (see branch.go). The documents for
+// operators call this fencing. Here such a node is called obsolete, because the fence belongs to forwarding.
 //
 //	old member                              member of the successor
 //	any message, with the old cluster ---->
@@ -22,16 +23,20 @@ import (
 // only if it contains the random IDs of the cluster and of the recipient's disk, and its sender was
 // not removed. A peer that meets these conditions can already make a node fetch entries from it.
 
-// Obsolete informs the recipient that the sender's cluster has been replaced by a recovered one.
+// Obsolete informs the recipient that the sender's cluster has ended.
 type Obsolete struct {
 	// Successor is the recovered cluster, or zero if the sender has not learned of it since it started.
 	Successor Incarnation
-	// HasExtraUpdates is set if the sender may hold updates that Successor lacks.
+	// HasExtraUpdates is set if the sender may hold updates that Successor lacks. Without a Successor, it
+	// means that the sender has stopped because of a conflict. Release 0.3.0 obeys such a notice too.
 	HasExtraUpdates bool
 }
 
 // Kind implements Message.
 func (*Obsolete) Kind() MessageKind { return KindObsolete }
+
+// ReportsConflict reports whether the sender has stopped because of a conflict, and knows no successor.
+func (m *Obsolete) ReportsConflict() bool { return m.HasExtraUpdates && m.Successor.IsZero() }
 
 // HasExtraUpdates informs an obsolete node that it may hold updates that the given successor lacks. The
 // node reports this to the members of that cluster.
@@ -39,13 +44,21 @@ type HasExtraUpdates struct{ Successor Incarnation }
 
 func (HasExtraUpdates) isInput() {}
 
-// obsoleteID is the void member ID (see RecordForgotten) that marks an obsolete node. It voids
-// every real ID, so even a binary that does not know of recoveries never votes with this disk.
-const obsoleteID = everyID - 1
+// These void member IDs (see RecordForgotten) mark an obsolete node. They void every real ID, so even a
+// binary that does not know of recoveries never votes with this disk.
+const (
+	// conflictID marks a node that has stopped because two branches exist. Release 0.3.0 wrote it only for
+	// a sole voter that was rolled back.
+	conflictID MemberID = math.MaxUint32
+	// replacedID marks a node that has stopped because a recovered cluster has replaced its own.
+	replacedID = conflictID - 1
+)
 
-// MarksObsolete reports whether id, as the void member ID of a log, shows that the node was made obsolete by
-// a recovered cluster.
-func (id MemberID) MarksObsolete() bool { return id == obsoleteID }
+// MarksObsolete reports whether id, as the void member ID of a log, shows that the node is obsolete.
+func (id MemberID) MarksObsolete() bool { return id >= replacedID }
+
+// MarksConflict reports whether id, as the void member ID of a log, shows that a conflict has stopped the node.
+func (id MemberID) MarksConflict() bool { return id == conflictID }
 
 // RefusedObsolete is the key in the result of Node.Refused that counts messages from members of a
 // cluster that this one has replaced.
@@ -67,24 +80,22 @@ type succession struct {
 	exceeded []Incarnation
 	since    Time // when this node became obsolete, or 0 if it started in that state
 	unmerged []UnmergedNode
+	sibling  Incarnation // the cluster for which meetSibling has stopped this process, or zero
 }
 
-// UnmergedNode describes a node that holds a branch that was not merged into this cluster's.
+// UnmergedNode describes a member of an ancestor that may hold updates that the recovery did not keep.
 type UnmergedNode struct {
 	Name    string
 	Cluster Incarnation
-	// Sibling is true if Cluster was recovered separately from one of this cluster's ancestors.
-	// Otherwise Cluster is an ancestor, and the node may hold updates that the recovery did not keep.
-	Sibling bool
 }
 
-// UnmergedNodes returns the nodes with such a branch that have contacted this process, in order. The
+// UnmergedNodes returns the nodes with such updates that have contacted this process, in order. The
 // list only grows, and the caller must not modify it.
 func (n *Node) UnmergedNodes() []UnmergedNode { return n.succession.unmerged }
 
-// Obsolete reports whether this node's cluster has been replaced by a recovered one. The result
-// never changes back to false for the same log.
-func (n *Node) Obsolete() bool { return n.acceptor.voidID == obsoleteID }
+// Obsolete reports whether this node's cluster has been replaced by a recovered one, or has stopped because
+// of a conflict. The result never changes back to false for the same log.
+func (n *Node) Obsolete() bool { return n.acceptor.voidID.MarksObsolete() }
 
 // Successor returns the genesis of the cluster that has replaced this node's, and the description
 // of this node's cluster in it. Both are nil until a member of that cluster has contacted this
@@ -112,6 +123,9 @@ func (n *Node) Notice() *Obsolete {
 		return nil
 	}
 	s := &n.succession
+	if s.cluster.IsZero() {
+		return &Obsolete{HasExtraUpdates: n.StoppedByConflict()}
+	}
 	return &Obsolete{Successor: s.cluster, HasExtraUpdates: slices.Contains(s.exceeded, s.cluster)}
 }
 
@@ -158,64 +172,54 @@ func (n *Node) sendGenesis(env *Envelope) {
 // noteRecovery examines a message for news of a recovery.
 func (n *Node) noteRecovery(env *Envelope) {
 	own := n.dataCluster()
-	if own.IsZero() || n.Forked() {
+	if own.IsZero() {
 		return
 	}
 	s := &n.succession
 	switch m := env.Msg.(type) {
 	case *Obsolete:
-		if env.Cluster == own {
-			n.becomeObsolete()
-		}
-		if env.Cluster == own && s.cluster.IsZero() {
-			s.cluster = m.Successor
+		switch {
+		case env.Cluster != own:
+		case m.ReportsConflict():
+			n.onConflictNotice(env)
+		default:
+			n.becomeObsolete(replacedID)
+			s.cluster = cmp.Or(s.cluster, m.Successor)
 		}
 	case *Identity:
 		switch {
 		case m.Genesis == nil:
 		case m.Genesis.Ancestor(own) != nil:
-			n.becomeObsolete()
+			n.becomeObsolete(replacedID)
 			s.cluster = m.Genesis.Cluster
 			s.genesis = m.Genesis
 			s.via = env.From
 			s.viaDisk = env.FromInc
-		case n.isSibling(m.Genesis) && n.noteUnmergedNode(UnmergedNode{Name: n.NameOf(env.From), Cluster: m.Genesis.Cluster, Sibling: true}):
-			n.sendGenesis(env) // the sender must report this node too
+		case n.isSibling(m.Genesis):
+			n.meetSibling(env, m)
 		}
 	default:
 	}
 }
 
-// isSibling reports whether g belongs to another cluster that shares an ancestor with this one.
-// Neither has a claim against the other, so both keep serving.
-func (n *Node) isSibling(g *Genesis) bool {
-	own := n.identity.genesis
-	return own != nil && !n.Obsolete() && g.Cluster != own.Cluster &&
-		slices.ContainsFunc(g.Ancestors, func(a Ancestor) bool { return own.Ancestor(a.Cluster) != nil })
-}
-
-// noteUnmergedNode records e and reports whether it is new.
-func (n *Node) noteUnmergedNode(e UnmergedNode) bool {
-	s := &n.succession
-	if slices.Contains(s.unmerged, e) || len(s.unmerged) >= maxUnmergedNodes {
-		return false
+func (n *Node) noteUnmergedNode(e UnmergedNode) {
+	if s := &n.succession; !slices.Contains(s.unmerged, e) && len(s.unmerged) < maxUnmergedNodes {
+		s.unmerged = append(slices.Clip(s.unmerged), e)
 	}
-	s.unmerged = append(slices.Clip(s.unmerged), e)
-	return true
 }
 
-// becomeObsolete permanently ends this node's participation in its cluster. A master gives up its
-// lease in the same Step.
-func (n *Node) becomeObsolete() {
+// becomeObsolete permanently ends this node's participation in its cluster. mark is conflictID or replacedID.
+// A master gives up its lease in the same Step.
+func (n *Node) becomeObsolete(mark MemberID) {
 	if n.Obsolete() {
 		return
 	}
 	n.stepDown()
 	n.proposer.master = NoSeat
 	n.lease.seenMasterUntil = 0
-	n.acceptor.voidID = obsoleteID
+	n.acceptor.voidID = mark
 	if n.identity.genesis != nil {
-		n.append(Record{Kind: RecordForgotten, Instance: n.acceptor.last(), Ballot: Ballot{Member: obsoleteID}})
+		n.append(Record{Kind: RecordForgotten, Instance: n.acceptor.last(), Ballot: Ballot{Member: mark}})
 	}
 	n.succession.since = n.now
 	n.identity.probeAt = n.now
@@ -265,101 +269,3 @@ func (n *Node) UndecidedExceeds(a *Ancestor) bool {
 // ChosenThrough returns the instance up to which the intact entries in the log are chosen. It
 // exceeds the commit index only if a corrupt entry lies between the two.
 func (n *Node) ChosenThrough() Instance { return max(n.learner.commit, n.acceptor.damage.chosen) }
-
-// contactFormerMembers probes the learners of a recovered cluster that have not reported recently.
-// Their machines may still run as members of the old cluster, without knowing this node's address.
-func (n *Node) contactFormerMembers() {
-	if len(n.identity.genesis.Ancestors) == 0 {
-		return
-	}
-	for _, l := range n.members.Learners {
-		if seat := n.SeatOf(l.Name); !n.hasApplicant(seat) {
-			n.send(seat, &Probe{ProcessID: n.cfg.ProcessID})
-		}
-	}
-}
-
-// inviteFormerMember sends the genesis to an empty learner of a recovered cluster that has responded
-// to a probe. That node asks only the voters in its configuration file, which may all be gone.
-func (n *Node) inviteFormerMember(env *Envelope) {
-	m, ok := env.Msg.(*Identity)
-	g := n.identity.genesis
-	if !ok || m.Genesis != nil || g == nil || len(g.Ancestors) == 0 || n.Obsolete() {
-		return
-	}
-	if findMember(n.members.Learners, n.NameOf(env.From)) != nil {
-		n.sendGenesis(env)
-	}
-}
-
-// returningVoters returns the former voters that are ready to be considered for promotion. They
-// wait while an operator's request is in progress. A former voter that is down blocks no other
-// change, because it is never recorded in Membership.Joining.
-func (n *Node) returningVoters() (names []string) {
-	g := n.identity.genesis
-	for _, name := range g.Returning {
-		if n.members.Joining == "" && g.AwaitsReturn(n.members.Membership, name) && n.hasApplicant(n.SeatOf(name)) {
-			names = append(names, name)
-		}
-	}
-	return names
-}
-
-// maxStartProbeInterval limits the time between the probes of a starting voter. The first probes
-// are usually lost, because the host has no connections yet.
-const maxStartProbeInterval = 50 * time.Millisecond
-
-// startWait is the period in which a starting voter neither promises, accepts, grants nor
-// campaigns. It ends when every other voter has responded to a probe, or after one lease period.
-//
-// The cluster may have been recovered while this node was down. Without the wait, a majority of old
-// voters that start together could acknowledge updates before the successor's first message
-// arrives, and those updates would be lost.
-type startWait struct {
-	until   Time    // end of the wait, or 0 if it is over
-	replies SeatSet // peers that have responded to this process, with any disk
-}
-
-// Starting reports whether this node is a voter that does not vote yet, because it is waiting for
-// responses from the other voters.
-func (n *Node) Starting() bool { return n.start.until != 0 }
-
-func (n *Node) beginStartWait() {
-	if n.cfg.AwaitVoters && n.identity.member != 0 && len(n.identity.otherVoters) > 0 && !n.Obsolete() {
-		n.start.until = n.now.Add(n.cfg.LeasePeriod)
-	}
-}
-
-func (n *Node) noteStartReply(env *Envelope) {
-	if m, ok := env.Msg.(*Identity); ok && n.Starting() && m.ProcessID == n.cfg.ProcessID && env.ToInc == n.cfg.Incarnation {
-		n.start.replies = n.start.replies.With(env.From)
-	}
-}
-
-// Unanswered returns the names of the voters for which a starting voter is waiting.
-func (n *Node) Unanswered() (names []string) {
-	for _, seat := range n.identity.otherVoters {
-		if n.Starting() && !n.start.replies.Has(seat) {
-			names = append(names, n.NameOf(seat))
-		}
-	}
-	return names
-}
-
-// tickStartWait ends the wait of a starting voter, or repeats its probes.
-func (n *Node) tickStartWait() {
-	if !n.Starting() {
-		return
-	}
-	if n.now >= n.start.until || len(n.Unanswered()) == 0 {
-		n.start = startWait{}
-		return
-	}
-	if n.now < n.identity.probeAt {
-		return
-	}
-	n.identity.probeAt = min(n.start.until, n.now.Add(min(n.cfg.LeasePeriod/20, maxStartProbeInterval)))
-	for _, name := range n.Unanswered() {
-		n.send(n.SeatOf(name), &Probe{ProcessID: n.cfg.ProcessID})
-	}
-}

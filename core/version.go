@@ -28,6 +28,7 @@ import (
 //	   A handshake announces all ports and the etcd URLs of a node (see realnet/address).
 //	8  A query carries the promise of its origin (see Query).
 //	   An update can name the password with which its user has logged in (see command.UpdateAs).
+//	   A recovered cluster waits for a majority of its voters (see Genesis.Awaited).
 const (
 	// OldestVersion is the lowest protocol version that this binary supports.
 	OldestVersion byte = 6

@@ -142,7 +142,6 @@
 //	diskhealth.go      transferring leadership away from a slow or hung disk
 //	stop.go            shutdown, graceful or after an error
 //	reopen.go          asking the host to close the Replica and open it again
-//	superseded.go      leaving a branch that the cluster has abandoned
 //	succession.go      joining a recovered cluster, or keeping the files that it lacks
 //	setaside.go        keeping the log and the store under other names
 //	incident.go        events that are reported until an operator acknowledges them

@@ -34,7 +34,7 @@ type Incident struct {
 type IncidentKind string
 
 const (
-	// IncidentWritesLost means that acknowledged writes may have been lost.
+	// IncidentWritesLost means that acknowledged writes may have been lost. Only release 0.3.0 recorded it.
 	IncidentWritesLost IncidentKind = "writes_lost"
 	// IncidentFilesSetAside means that the node has set its files aside without any loss to the
 	// cluster. The files take up space until an operator removes them.

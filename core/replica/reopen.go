@@ -12,7 +12,7 @@ import (
 // Reopen asks the host to close the Replica and to open it again in the same process. Recovery then
 // reads the files from the disk, exactly as it does after a restart. The host proceeds as follows:
 //
-//  1. It calls Close, which records the incident and the intent to set the files aside.
+//  1. It calls Close, which records the intent to set the files aside.
 //  2. It calls CompleteSetAside, as it does before every Open.
 //  3. It opens the state machine and calls Open, with Config.RecentReopens set to Recent.
 type Reopen struct {
@@ -22,11 +22,8 @@ type Reopen struct {
 	// opens empty and with a new incarnation. It then waits for a peer to promote it, so a node that
 	// has no peers must not set its files aside.
 	SetAside bool
-	// Label is a word, such as "superseded", that becomes part of the names of those files.
+	// Label is a word, such as "unusable", that becomes part of the names of those files.
 	Label string
-	// Incident, if not nil, is recorded atomically with the intent to set the files aside. A
-	// sentence that names the old files is appended to its text.
-	Incident *Incident
 	// Recent is the number of reopens in quick succession, including this one. The Replica sets it.
 	Recent int
 }
@@ -56,12 +53,9 @@ type reopening struct {
 // attempts a leadership transfer. Output.Reopen is set once all running jobs have finished.
 //
 // reopen may be called at any point of a step, a job's completion or a Flush. Further calls have no
-// effect, except that they record their incident and may add SetAside to the pending request.
+// effect, except that they may add SetAside to the pending request.
 func (r *Replica) reopen(now core.Time, req Reopen) {
 	pending := r.reopening.request
-	if req.Incident != nil && !req.SetAside {
-		r.incidents.record(now, *req.Incident)
-	}
 	if pending != nil {
 		if req.SetAside && !pending.SetAside {
 			req.Recent = pending.Recent

@@ -243,7 +243,6 @@ func (r *Replica) step(now core.Time, in core.Input) {
 	relay := eff.Relay
 	outcomes := eff.Outcomes
 	r.divergence.checkVerdict()
-	r.checkSuperseded(now)
 	if r.node.Obsolete() {
 		r.publishView(nil, 0)
 	}

@@ -151,8 +151,7 @@ func refuseIntent(d disk.Disk, dir string) error {
 // recordSetAside writes the intent file. If the disk is full, it gives up the space that the log
 // has reserved. If the write still fails, all files stay in place.
 func (in *incidents) recordSetAside(req *Reopen) error {
-	return writeIntent(in.r.disk, in.r.cfg.Dir, in.file.clone(), AsideSuffix(req.Label, in.r.cfg.Core.Incarnation),
-		req.Incident)
+	return writeIntent(in.r.disk, in.r.cfg.Dir, in.file.clone(), AsideSuffix(req.Label, in.r.cfg.Core.Incarnation), nil)
 }
 
 // RequestSetAside records the intent to set aside the files of a node that Open has rejected. The

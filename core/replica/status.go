@@ -112,7 +112,7 @@ type Status struct {
 	Repair     RepairStatus
 	Clock      ClockStatus
 	Archive    core.ArchiveStatus
-	// ConflictingPeers lists the peers whose branch has recently conflicted with this node's.
+	// ConflictingPeers lists the peers whose branch conflicts with that of this obsolete node.
 	ConflictingPeers []string
 	// Incidents lists the incidents that no operator has acknowledged yet, oldest first.
 	Incidents []Incident

@@ -13,14 +13,8 @@ import (
 // nothing more, it sets its files aside and joins the new cluster as an empty node. Otherwise its
 // files may be the last copy of acknowledged updates, so it keeps them and waits for an operator.
 
-// The kinds of incidents that concern a recovered cluster.
-const (
-	// IncidentUnmerged means that a member of the old cluster may hold updates that the recovered
-	// cluster lacks.
-	IncidentUnmerged IncidentKind = "unmerged_history"
-	// IncidentRecoveredTwice means that two clusters were recovered separately from the same one.
-	IncidentRecoveredTwice IncidentKind = "recovered_twice"
-)
+// IncidentUnmerged means that a member of the old cluster may hold updates that the recovered cluster lacks.
+const IncidentUnmerged IncidentKind = "unmerged_history"
 
 // succession holds the comparison of an obsolete node's log with a successor's recovery point.
 type succession struct {
@@ -52,7 +46,7 @@ const (
 // tick reports the nodes that hold unmerged branches, and advances the comparison.
 func (s *succession) tick(now core.Time) {
 	for _, e := range s.r.node.UnmergedNodes()[s.reported:] {
-		s.r.incidents.record(now, s.unmergedIncident(e))
+		s.r.incidents.record(now, unmergedIncident(e))
 		s.reported++
 	}
 	if s.state == comparisonPassed && s.through != s.r.node.ChosenThrough() {
@@ -143,6 +137,8 @@ func (s *succession) whyObsolete() Wait {
 	switch {
 	case s.state != comparisonIdle:
 		return Wait{Reason: WaitObsoleteComparing, Successor: s.successor}
+	case s.r.node.Notice().ReportsConflict():
+		return Wait{Reason: WaitConflict}
 	case s.successor.IsZero():
 		return Wait{Reason: WaitObsoleteUnreached}
 	default:
@@ -166,16 +162,24 @@ func (s *succession) unmergedText() string {
 		"It joins the recovered cluster when it is started with empty directories", how, s.exceeded[s.successor])
 }
 
-//archcheck:allow advice because the texts are stored in the incident file
-func (s *succession) unmergedIncident(e core.UnmergedNode) Incident {
-	if e.Sibling {
-		return Incident{Kind: IncidentRecoveredTwice, ID: e.Cluster.String(), Text: fmt.Sprintf("this node belongs to %v and %s to %v, which were recovered separately from the same cluster. "+
-			"Both may accept updates, and they never merge. Next: decide which one to keep, stop the nodes of the other, "+
-			"move their directories to a safe place, and start them with empty directories",
-			s.r.node.Cluster(), e.Name, e.Cluster)}
-	}
+//archcheck:allow advice because the text is stored in the incident file
+func unmergedIncident(e core.UnmergedNode) Incident {
 	return Incident{Kind: IncidentUnmerged, Text: fmt.Sprintf("%s of the former cluster %v may hold updates that this cluster lacks, because its recovery did not keep them. "+
 		"That node is fenced and keeps its files. Next: see its status, and keep its directories until you have examined them", e.Name, e.Cluster)}
+}
+
+// ServeAlone lets the survivor of a recovered, restored or cloned cluster elect itself without waiting for the
+// other voters (see core.ServeAlone). The Response is delivered immediately. Its error is a *Refused if the
+// node is not waiting for them.
+func (r *Replica) ServeAlone(now core.Time, tag any) {
+	response := Response{Tag: tag}
+	if _, needed := r.node.AwaitedVoters(); needed > 0 {
+		r.step(now, core.ServeAlone{})
+	} else {
+		response.Err = &Refused{Reason: core.ReasonRefused,
+			Text: "the node is not waiting for voters after a recovery or a restore"}
+	}
+	r.respond(response)
 }
 
 // Ancestry describes the relation of a node's cluster to recovered clusters.
@@ -183,9 +187,14 @@ type Ancestry struct {
 	// Genesis is the genesis of the node's cluster, which lists its ancestors, or nil if the node has
 	// not joined a cluster.
 	Genesis *core.Genesis
-	// Obsolete is true if the node's cluster has been replaced. Notice then describes the node.
+	// Obsolete is true if the node's cluster has been replaced, or has stopped because of a conflict. Notice
+	// then describes the node.
 	Obsolete bool
 	Notice   core.Obsolete
+	// Branch summarizes the chosen entries of an obsolete node, and UpdatedAt is the time of its last update,
+	// or 0 if that is unknown. An operator chooses between two branches by these.
+	Branch    core.Branch
+	UpdatedAt core.WallTime
 }
 
 // AwaitsReturn reports whether the named learner in m was a voter before the recovery, so that the
@@ -199,5 +208,7 @@ func (s *succession) describe(_ core.Time, status *Status) {
 	if notice := s.r.node.Notice(); notice != nil {
 		status.Ancestry.Obsolete = true
 		status.Ancestry.Notice = *notice
+		status.Ancestry.Branch = s.r.node.Branch()
+		status.Ancestry.UpdatedAt = s.r.archiving.clock.Time
 	}
 }

@@ -9,6 +9,7 @@ type Wait struct {
 	Names     []string // nodes or datacentres
 	Detail    string
 	Bytes     uint64
+	Count     int
 	Successor core.Incarnation // the recovered cluster
 }
 
@@ -29,18 +30,18 @@ const (
 	WaitFirstBoot           WaitReason = "first boot, voters missing" // Names
 	WaitFirstVoter          WaitReason = "first boot, another voter bootstraps"
 	WaitConfirmation        WaitReason = "first boot, confirmations missing" // Names
+	WaitVoters              WaitReason = "recovered, voters missing"         // Count of the Names must join
 	WaitStarting            WaitReason = "just started"                      // Names have not responded
 )
 
 // These reasons concern the node's place in the cluster.
 const (
+	WaitConflict          WaitReason = "obsolete, two branches exist"
 	WaitObsoleteComparing WaitReason = "obsolete, comparing logs" // Successor
 	WaitObsoleteUnreached WaitReason = "obsolete, recovered cluster not reached"
 	WaitObsoleteUnmerged  WaitReason = "obsolete, holds further updates" // Detail is the text of the Incident
 	WaitRemoved           WaitReason = "removed"
 	WaitRelocated         WaitReason = "relocated"
-	WaitForked            WaitReason = "forked"
-	WaitConflictingBranch WaitReason = "conflicting branch" // Names
 	WaitOtherIncarnation  WaitReason = "peer of another incarnation"
 	WaitVoteForgotten     WaitReason = "disk restored from a copy"
 	WaitVoteRetired       WaitReason = "disk retired"
@@ -79,6 +80,7 @@ func (r *Replica) waitingFor(now core.Time) Wait {
 	n := r.node
 	missing := n.Missing()
 	awaited := n.Awaited()
+	absent, needed := n.AwaitedVoters()
 	switch {
 	case r.Reopening():
 		return Wait{Reason: WaitReopening, Detail: r.reopening.request.Reason}
@@ -90,6 +92,8 @@ func (r *Replica) waitingFor(now core.Time) Wait {
 		return r.succession.whyObsolete()
 	case n.WasRemoved():
 		return Wait{Reason: WaitRemoved}
+	case needed > 0:
+		return Wait{Reason: WaitVoters, Names: absent, Count: needed}
 	case n.Relocated() && n.Master() == core.NoSeat:
 		return Wait{Reason: WaitRelocated}
 	case n.Undecided() != nil:
@@ -109,10 +113,6 @@ func (r *Replica) waitingFor(now core.Time) Wait {
 		return Wait{Reason: WaitNoSnapshotSource}
 	case r.rebuilding:
 		return Wait{Reason: WaitSnapshot}
-	case n.Forked():
-		return Wait{Reason: WaitForked}
-	case n.Master() == core.NoSeat && len(n.ConflictingPeers()) > 0:
-		return Wait{Reason: WaitConflictingBranch, Names: n.ConflictingPeers()}
 	case n.Vote() == core.VoteForgotten:
 		return Wait{Reason: WaitVoteForgotten}
 	case n.Vote() == core.VoteRetired:

@@ -20,16 +20,15 @@ const (
 	freeSpace = ". Next: free space on its disk or enlarge it"
 )
 
-// These are the next steps that the diagnosis of a whole cluster gives for the conditions
-// replica.WaitDiverged and replica.WaitConflictingBranch of its nodes.
-const (
-	Diverged = "read its log, and keep the store file that it moves aside. It rebuilds its state automatically if a " +
-		"majority agrees. If none does, stop the nodes and run arakoon cluster recover on one whose data is correct"
-	Conflict = "keep all files. A node whose history has no master rejoins automatically. If both histories have a " +
-		"master, stop the nodes of one"
-	ConflictWithoutMaster = "keep all files and start all voters. If there is still no master, stop the nodes and " +
-		"run arakoon cluster recover on the one whose history you want to keep"
-)
+// Diverged is the next step that the diagnosis of a whole cluster gives for a node with replica.WaitDiverged.
+const Diverged = "read its log, and keep the store file that it moves aside. It rebuilds its state automatically if a " +
+	"majority agrees. If none does, stop the nodes and run arakoon cluster recover on one whose data is correct"
+
+// ServeAlone returns the sentence that names the override for a new cluster that waits for its voters.
+func ServeAlone(survivor string) string {
+	return "Only if those machines are gone or will stay off, let " + survivor + " serve without them: " +
+		"arakoon node serve-alone " + survivor
+}
 
 // waitTexts holds the text of each reason. Waiting replaces the words in braces.
 var waitTexts = map[replica.WaitReason]string{
@@ -54,9 +53,14 @@ var waitTexts = map[replica.WaitReason]string{
 	replica.WaitFirstVoter: "first boot: waiting for the first voter to bootstrap the cluster",
 	replica.WaitConfirmation: "first boot: waiting for confirmation from {names}. If a node is permanently lost, " +
 		"start this node with --bootstrap-without {csv}",
+	replica.WaitVoters: "this node was recovered or restored, and elects no master until it has been joined " +
+		"by {count} of the voters {names}. Next: start them with empty directories. " + ServeAlone("{node}"),
 	replica.WaitStarting: "this node has just started and votes after a response from {names}, or after one " +
 		"lease period",
 
+	replica.WaitConflict: "this node has stopped, because its cluster has two conflicting histories: it serves " +
+		"nothing and keeps its files. Next: run arakoon status, which lists the histories and the command that " +
+		"keeps each one",
 	replica.WaitObsoleteComparing: "this node is fenced, because its cluster was recovered as {successor}: it joins " +
 		"that cluster automatically unless it holds updates beyond the recovery point",
 	replica.WaitObsoleteUnreached: "this node is fenced, because its cluster was replaced by arakoon cluster recover " +
@@ -71,14 +75,6 @@ var waitTexts = map[replica.WaitReason]string{
 		"addresses in the file until a majority there has recorded them. Next: if all machines have moved, start the " +
 		"other nodes at their new addresses. If this node is a copy of another cluster's node, stop it and run " +
 		"arakoon cluster recover --clone {node}",
-	replica.WaitForked: "this node was the only voter, and stopped because a peer reported a later change of voters: " +
-		"either this disk is an old copy, or the report was false. Next: stop the node and keep its files, which may " +
-		"be the only copy of acknowledged updates. If no other voter exists, run arakoon cluster recover {node}. Only " +
-		"if arakoon status shows another node as master, move the directories to a safe place and start this node " +
-		"with empty ones and the cluster's current configuration file",
-	replica.WaitConflictingBranch: "this node's history conflicts with that of {names}, and the history that elects " +
-		"a master will win. Next: start all voters and keep all files. If arakoon status then shows no master on any " +
-		"node, run arakoon cluster recover on the node whose history you want to keep",
 	replica.WaitOtherIncarnation: "a node has data from a different history of this cluster, for example from before " +
 		"the cluster was recreated: nodes with different histories cannot work together",
 	replica.WaitVoteForgotten: "this disk was restored from an older copy and has lost its promises: " + regainsVote,
@@ -142,6 +138,7 @@ func Waiting(st *replica.Status) string {
 		"{node}", st.Name,
 		"{names}", strings.Join(w.Names, ", "),
 		"{csv}", strings.Join(w.Names, ","),
+		"{count}", fmt.Sprint(w.Count),
 		"{detail}", w.Detail,
 		"{successor}", w.Successor.String(),
 		"{mebibytes}", fmt.Sprint(w.Bytes>>20+1),

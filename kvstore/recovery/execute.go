@@ -120,7 +120,7 @@ func (p *Plan) writeBase(work replica.File, owner core.Incarnation) (*kvstore.St
 // recovery describes what the new cluster keeps of the old one. setting is the result of the replay.
 func (p *Plan) recovery(setting []byte) core.Recovery {
 	r := core.Recovery{Genesis: p.genesis, Setting: core.NewestSetting(p.setting, setting), Through: p.Through, Tail: p.tail,
-		Survivor: p.opts.Survivor, Clone: p.opts.Clone}
+		Survivor: p.opts.Survivor, Clone: p.opts.Clone, Alone: p.opts.Alone, Voters: p.opts.Voters}
 	for _, s := range p.Skipped {
 		for i := s.From; i <= s.Through; i++ {
 			r.Skipped = append(r.Skipped, i)
@@ -141,7 +141,7 @@ func (p *Plan) highestRound() uint64 {
 func asideSuffix(cluster core.Incarnation) string { return replica.AsideSuffix("recovered", cluster) }
 
 // Unstarted returns the earlier recovery that wrote the survivor's files, if they are intact and the
-// node has not run since. Otherwise it returns nil. A node that has run has logged its election.
+// node has not been master since. Otherwise it returns nil.
 //
 // Recovering such files again gains nothing. Its report would also be misleading, because it would
 // describe a cluster of one voter that has lost no update.

@@ -24,14 +24,19 @@ type Response struct {
 	// Majority is the number of voters that make a majority according to the node.
 	Majority int
 	Applied  core.Instance
+	// Stopped is true if the node has stopped because two branches exist. Branch then summarizes its chosen
+	// entries, and Conflicts lists the nodes whose branch it has found to conflict with its own.
+	Stopped   bool
+	Branch    core.Branch
+	Conflicts []string
 }
 
 // ErrRefused is wrapped by the errors of Permit.
 var ErrRefused = errors.New("refusing to recover")
 
 // Permit returns an error if the responses show that a recovery is unnecessary or would create a
-// second cluster beside a working cluster. Empty nodes and voters that cannot vote are no obstacle. The
-// caller must also check Ahead.
+// second cluster beside a working cluster. Empty nodes, stopped nodes and voters that cannot vote are no
+// obstacle. The caller must also check Ahead.
 //
 // For a clone, responses must come from the addresses that the clone will use. It is refused if a
 // member of the original is running at one of them.
@@ -44,7 +49,7 @@ func (p *Plan) Permit(responses []Response) error {
 	for _, r := range responses {
 		own := r.Cluster == p.Cluster.String() || p.Cluster.IsZero()
 		switch {
-		case r.Cluster == "":
+		case r.Cluster == "", r.Stopped:
 		case r.Serving && !own && p.genesis.Matches(r.Cluster):
 			return errReplacedIsRunning(p.opts.Survivor.Name, r.Cluster, r.Node)
 		case r.Serving && p.genesis.Matches(r.Cluster):
@@ -86,16 +91,27 @@ const CloneAdvice = "Next: run --clone on a copy of the node's directories, with
 	"To replace the original cluster instead, omit --clone"
 
 // Ahead returns the running members that have applied instances beyond the recovery point. A recovery
-// would give up those updates although they are within reach, so the caller must not execute it.
+// would give up those updates although they are within reach, so the caller must not execute it. A member
+// with a conflicting branch does not count, because the operator has chosen against that branch.
 func (p *Plan) Ahead(responses []Response) (ahead []Response) {
 	for _, r := range responses {
 		// A node that has lost only its log reports no cluster, but its store still counts.
 		own := r.Cluster == "" || r.Cluster == p.Cluster.String() || p.Cluster.IsZero()
-		if own && r.Applied > p.Through && !p.opts.Clone {
+		if own && r.Applied > p.Through && !p.opts.Clone && !p.ConflictsWith(r) {
 			ahead = append(ahead, r)
 		}
 	}
 	return ahead
+}
+
+// ConflictsWith reports whether a running node has stopped with another branch than that of the sources. Such
+// a node keeps its files, and joins the recovered cluster only once an operator has emptied its directories.
+func (p *Plan) ConflictsWith(r Response) bool {
+	differs := func(s *source) bool {
+		_, conflict := s.branch().Conflict(r.Branch)
+		return conflict || s.log != nil && slices.Contains(r.Conflicts, s.log.Node)
+	}
+	return r.Stopped && (r.Cluster != p.Cluster.String() || slices.ContainsFunc(p.sources, differs))
 }
 
 // Permit returns an error if the recovered cluster should not be started, because the responses show
@@ -104,8 +120,7 @@ func (r *Result) Permit(responses []Response) error {
 	g := r.Genesis
 	survivor := g.Voters[0].Name
 	for _, a := range responses {
-		replaced := a.Cluster != g.Cluster.String() && g.Matches(a.Cluster)
-		if a.Cluster != "" && !replaced {
+		if a.Cluster != "" && !g.Matches(a.Cluster) && !a.Stopped {
 			return fmt.Errorf("%w: %s already belongs to a recovered or different cluster (cluster_incarnation %s), and the files of %s would start a second one. "+
 				"Next: to keep the running cluster, move the directories of %[4]s to a safe place and start it with empty ones. If that cluster must be given up, stop its nodes first",
 				ErrRefused, a.Node, a.Cluster, survivor)

@@ -28,6 +28,9 @@ type Options struct {
 	Skip           []Span // instances whose entries are voided
 	DropUnreadable bool   // whether to continue without the keys that no store can read
 	Clone          bool   // whether the new cluster is independent of the old one
+	Alone          bool   // whether the survivor serves without waiting for other voters (see core.Recovery)
+	// Voters, if not empty, replaces the members of the old cluster. A clone takes them from its configuration.
+	Voters []core.Member
 }
 
 // Source locates the files of one node, which must not be running.
@@ -104,8 +107,9 @@ type Finding struct {
 	Checkpoint   core.Instance // instance of the store's newest checkpoint, or 0 if there is none
 	LogProblem   string        // why the log is unusable, or empty if it is usable
 	StoreProblem string        // why the store is unusable, or empty if it is usable
-	// Obsolete is true if the node has learned that a recovered cluster has replaced its own.
-	Obsolete bool
+	// Obsolete is true if the node has learned that a recovered cluster has replaced its own, or that a second
+	// branch exists. Conflict is true in the latter case.
+	Obsolete, Conflict bool
 	// Gaps describes the parts of the log whose contents are unknown.
 	Gaps []string
 }

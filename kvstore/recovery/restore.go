@@ -36,6 +36,8 @@ type RestoreOptions struct {
 	Store kvstore.Options
 	// Replace makes the new cluster the successor of the original. Otherwise it is an independent copy.
 	Replace bool
+	// Alone lets the founder serve before a majority of Voters has joined it.
+	Alone bool
 
 	// Admin names the first user of a state that has no users. NoUsers accepts such a state as it is. If
 	// TLS is set, one of the two is required for such a state. Both are refused for any other.
@@ -389,7 +391,7 @@ func (r *Restore) founding(now time.Time) (f founding, err error) {
 	original.Rule = o.Rule
 	f.Recovery = core.Recovery{Genesis: &original, Setting: r.store.LogState().Setting, Through: r.store.Applied(),
 		Survivor: *r.founder(),
-		Voters:   o.Voters, Clone: !o.Replace, Abandoned: o.Backup.clusters()}
+		Voters:   o.Voters, Clone: !o.Replace, Alone: o.Alone, Abandoned: o.Backup.clusters()}
 	// A later state is ahead of the clock if a machine's clock was wrong, or if it uses another scale.
 	for _, tl := range o.Backup.timelines() {
 		if info := newestBackup(tl); info != nil && info.Revision >= revisionAt(now) {

@@ -155,6 +155,7 @@ func (p *Plan) indexLogs(above core.Instance) error {
 		f.Last = log.Last
 		f.Promised = log.Promised
 		f.Obsolete = log.Forgotten.MarksObsolete()
+		f.Conflict = log.Forgotten.MarksConflict()
 		f.Gaps = log.Gaps
 	}
 	return nil

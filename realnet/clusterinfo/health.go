@@ -1,5 +1,7 @@
 package clusterinfo
 
+import "time"
+
 // Health describes the state of a node, as included in its [Membership] report. It contains no file
 // paths, keys or user names, because any client may request it.
 type Health struct {
@@ -50,8 +52,14 @@ type Health struct {
 	Incidents []string `json:"incidents,omitempty"`
 	// Loads lists the bulk loads that are running or were interrupted.
 	Loads []Load `json:"loads,omitempty"`
-	// Conflicts lists the peers whose branch of the log has recently conflicted with that of the node.
+	// Conflicts lists the peers whose history the node has found to conflict with its own.
 	Conflicts []string `json:"conflicts,omitempty"`
+	// History describes the log of a fenced node. It is nil for any other node.
+	History *History `json:"history,omitempty"`
+	// AwaitedVoters lists the voters that have not joined a recovered or restored cluster. The node elects no
+	// master until JoinsNeeded of them have. Both are zero if the node does not wait for voters.
+	AwaitedVoters []string `json:"awaited_voters,omitempty"`
+	JoinsNeeded   int      `json:"joins_needed,omitempty"`
 	// Problems describes the faults that have no field of their own, each followed by the operator's next
 	// step if there is one.
 	Problems []string `json:"problems,omitempty"`
@@ -66,3 +74,16 @@ type Health struct {
 	// updates are committed without their acknowledgement.
 	Waived []string `json:"waived,omitempty"`
 }
+
+// History describes the log of a fenced node, so that an operator can choose between two histories.
+type History struct {
+	// Conflict is true if the node has stopped because two histories exist, and knows of no recovery since.
+	Conflict bool `json:"conflict"`
+	// UpdatedAt is the time of the last update in the log, or zero if that is unknown.
+	UpdatedAt time.Time `json:"updated_at,omitzero"`
+	// Branch contains the node's commit index and identifies its elections, in the encoding of core.EncodeBranch.
+	Branch []byte `json:"branch"`
+}
+
+// StoppedByConflict reports whether the node has stopped because two histories exist. h may be nil.
+func (h *Health) StoppedByConflict() bool { return h != nil && h.History != nil && h.History.Conflict }

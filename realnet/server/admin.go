@@ -144,6 +144,11 @@ func (s *Server) AllowBootstrap(done func(error)) {
 	s.submitAdmin(done, func(r *replica.Replica, now core.Time, tag any) { r.AllowBootstrap(now, tag) })
 }
 
+// ServeAlone lets a recovered or restored node elect itself without waiting for the other voters.
+func (s *Server) ServeAlone(done func(error)) {
+	s.submitAdmin(done, func(r *replica.Replica, now core.Time, tag any) { r.ServeAlone(now, tag) })
+}
+
 // Checkpoint writes the applied state to the store file.
 func (s *Server) Checkpoint(done func(error)) {
 	s.submitAdmin(done, func(r *replica.Replica, _ core.Time, tag any) { r.Checkpoint(tag) })

@@ -168,5 +168,10 @@ func responseOf(m *clusterinfo.Membership) recovery.Response {
 		r.Votes = h.Vote == core.VoteCounts.String() && !h.Damaged && !h.LostFile
 		r.Applied = core.Instance(h.Applied)
 	}
+	if m.Health.StoppedByConflict() {
+		r.Stopped = true
+		r.Branch = core.DecodeBranch(m.Health.History.Branch)
+		r.Conflicts = m.Health.Conflicts
+	}
 	return r
 }

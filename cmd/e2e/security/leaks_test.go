@@ -158,7 +158,8 @@ func (a *attacker) adminRequests() [][]byte {
 	endpoints := []string{
 		"GET /statusz", "GET /", "GET /metrics", "GET /livez", "GET /readyz?verbose", "GET /none",
 		"GET /debug/pprof/", "GET /debug/pprof/goroutine?debug=2", "GET /debug/pprof/profile?seconds=1",
-		"POST /handover?to=none", "POST /locality", "POST /members", "POST /acknowledge", "POST /backup", "POST /backup/init",
+		"POST /handover?to=none", "POST /locality", "POST /members", "POST /acknowledge", "POST /serve-alone",
+		"POST /backup", "POST /backup/init",
 	}
 	headers := []string{
 		"Accept: */*",

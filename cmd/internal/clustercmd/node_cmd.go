@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -29,7 +30,7 @@ func NodeCommand(a *term.App) *cobra.Command {
   arakoon node collapse arakoon_1 --leave 2`,
 	}
 	c.AddCommand(nodeStatusCommand(a), nodeHealthCommand(a), nodeCanStopCommand(a),
-		nodeCollapseCommand(a), nodeAcknowledgeCommand(a))
+		nodeCollapseCommand(a), nodeAcknowledgeCommand(a), nodeServeAloneCommand(a))
 	return c
 }
 
@@ -138,6 +139,49 @@ aside. It uses the node's admin port, and requires the admin role.`,
 			_, err = adminclient.Request(ctx, cfg, http.MethodPost, n, "/acknowledge")
 			return a.PrintOutcome(err)
 		},
+	}
+}
+
+func nodeServeAloneCommand(a *term.App) *cobra.Command {
+	return &cobra.Command{
+		Use:   "serve-alone NODE",
+		Short: "Let a recovered or restored node serve without the other voters",
+		Long: `After "arakoon cluster recover" or "arakoon restore", NODE elects no master until a
+majority of the voters has joined it. This command ends that wait, and returns once
+NODE is the master. The other voters can still join later.
+
+Use it only if the machines of the other voters are gone or will stay off. If they
+run with their old data, or with another recovery or restore, two clusters may accept
+updates. The command uses the node's admin port, and requires the admin role.`,
+		Example: "  arakoon node serve-alone arakoon_0",
+		Args:    cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			cfg, n, err := connect.LookupNode(cmd.Context(), a, args[0])
+			if err != nil {
+				return err
+			}
+			ctx, cancel := context.WithTimeout(cmd.Context(), a.Flags.Timeout)
+			defer cancel()
+			return a.PrintOutcome(serveAlone(ctx, cfg, n))
+		},
+	}
+}
+
+// serveAlone ends the wait of n for the other voters, and returns once n serves.
+func serveAlone(ctx context.Context, cfg *config.Config, n *config.Node) error {
+	if _, err := adminclient.Request(ctx, cfg, http.MethodPost, n, "/serve-alone"); err != nil {
+		return err
+	}
+	for {
+		if page, err := adminclient.Status(ctx, cfg, n, true); err == nil && page.Serving {
+			return nil
+		}
+		select {
+		case <-ctx.Done():
+			return term.ExitErrorf(term.ExitUnavailable,
+				"%s no longer waits for the other voters, but does not serve yet. Next: arakoon status", n.Name)
+		case <-time.After(bootstrapPoll):
+		}
 	}
 }
 

@@ -30,8 +30,8 @@ import (
 
 // recoverFlags holds the flags of "cluster recover".
 type recoverFlags struct {
-	yes, dropUnreadable, clone bool
-	from, skip                 []string
+	yes, dropUnreadable, clone, alone bool
+	from, skip                        []string
 }
 
 // RecoverCommand returns the command "arakoon cluster recover".
@@ -42,8 +42,9 @@ func RecoverCommand(a *term.App) *cobra.Command {
 		Short: "Continue from one node's files after a lost majority or damage everywhere",
 		Long: `Start a new cluster from the files of NODE, which must be stopped. Use this command
 if a majority of the voters is lost, if the same data is damaged on every node, or
-if the only node is damaged. NODE may be omitted if only one node has files on this
-machine.
+if the only node is damaged. It also chooses the history of NODE after the cluster
+has stopped with two histories. NODE may be omitted if only one node has files on
+this machine.
 
 Without --yes, nothing is changed. The command prints what would be kept, what may
 be lost, and which machines must stay off. It first asks all known members, and
@@ -52,17 +53,21 @@ while a member that holds more than the given files is running.
 
 With --yes, it writes a new store and a new log in the node's directories, which
 needs free space for one copy of the store. The old files are renamed and kept.
-Start NODE afterwards. It serves alone at first, and the other nodes join by
-themselves. Both key spaces, users and roles are kept. etcd revisions jump ahead and
-their history is compacted. If the command is interrupted, repeat it.
+Both key spaces, users and roles are kept. etcd revisions jump ahead and their
+history is compacted. If the command is interrupted, repeat it.
+
+Start NODE afterwards, and the other nodes with empty directories. NODE elects no
+master until a majority of the former voters has joined it, so that no second
+cluster can accept updates. If those machines are gone, pass --alone, or run
+"arakoon node serve-alone" once NODE is waiting.
 
 --from adds a copy of another node's directory. Its log entries and the readable
 parts of its store are merged in. Data that is unreadable in every copy is given up
 only with --skip or --drop-unreadable. Until then the command exits with status 9.
 
 --clone turns a copy of a node's files into an independent cluster. The
-configuration file must give every node a new address. The original cluster is not
-affected.`,
+configuration file must give every node a new address, and lists the voters for which
+the clone waits. The original cluster is not affected.`,
 		Example: `  arakoon cluster recover arakoon_0
   arakoon cluster recover arakoon_0 --yes
   arakoon cluster recover arakoon_0 --from /mnt/arakoon_1 --skip 1207 --yes
@@ -75,8 +80,11 @@ affected.`,
 	c.Flags().StringSliceVar(&f.skip, "skip", nil, "void the log entry of this instance, or of a range such as 7-9 (repeatable)")
 	c.Flags().BoolVar(&f.dropUnreadable, "drop-unreadable", false, "give up the keys that no store can read")
 	c.Flags().BoolVar(&f.clone, "clone", false, "create an independent cluster that replaces no other")
+	c.Flags().BoolVar(&f.alone, "alone", false, aloneUsage)
 	return c
 }
+
+const aloneUsage = "serve without waiting for a majority of the voters, whose machines must be gone or stay off"
 
 func recoverCluster(ctx context.Context, a *term.App, args []string, f *recoverFlags) error {
 	skip, err := parseSpans(f.skip)
@@ -120,7 +128,10 @@ func recoverCluster(ctx context.Context, a *term.App, args []string, f *recoverF
 	defer func() { _ = lock.Unlock() }() // a failure to unlock cannot lose data
 	o := recovery.Options{ClusterID: cfg.ClusterID, Sources: []recovery.Source{own}, Rule: cfg.Rule,
 		Store:    datafile.RecoveryOptions(a, cfg),
-		Survivor: configuredMember(cfg, n), Skip: skip, DropUnreadable: f.dropUnreadable, Clone: f.clone}
+		Survivor: configuredMember(cfg, n), Skip: skip, DropUnreadable: f.dropUnreadable, Clone: f.clone, Alone: f.alone}
+	if f.clone {
+		o.Voters = configuredVoters(cfg)
+	}
 	for _, dir := range f.from {
 		files, err := dirs.Find(dir, cfg.Names())
 		if errors.Is(err, fs.ErrNotExist) { // the usual advice, to create the directory, would be wrong
@@ -154,6 +165,16 @@ func configuredMember(cfg *config.Config, n *config.Node) core.Member {
 		Address: server.NodesOf(cfg).Find(n.Name).LogAddress()}
 }
 
+// configuredVoters describes the voters in the configuration file.
+func configuredVoters(cfg *config.Config) (voters []core.Member) {
+	for i := range cfg.Nodes {
+		if n := &cfg.Nodes[i]; n.Voter() {
+			voters = append(voters, configuredMember(cfg, n))
+		}
+	}
+	return voters
+}
+
 // resume continues a recovery that was interrupted after it had renamed some of the old files.
 func (r *recoverReport) resume(ctx context.Context, files replica.Files) error {
 	if r.flags.clone && r.result.Parent() != nil {
@@ -183,9 +204,13 @@ func (r *recoverReport) permitEarlier(ctx context.Context) error {
 }
 
 // repeated returns the earlier run that this one would merely repeat, or nil. A clone of unstarted
-// files is a new request, unless they already are a clone at these addresses.
+// files is a new request, unless they already are a clone at these addresses. So is --alone for files that wait
+// for other voters, which helps a node without an admin port.
 func (r *recoverReport) repeated() *recovery.Result {
 	earlier := r.plan.Unstarted()
+	if earlier != nil && r.flags.alone && earlier.Genesis.Awaited > 0 {
+		return nil
+	}
 	if earlier != nil && r.flags.clone && (earlier.Parent() != nil || members.CheckCloneAddresses(r.cfg, r.plan.Members) == nil) {
 		return nil
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/internal/term"
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/kvstore/recovery"
 	"github.com/openvstorage/arakoon-go/realnet/config"
@@ -66,26 +67,54 @@ func (r *recoverReport) printResult(w io.Writer) {
 	if r.result.Suffix != "" {
 		fmt.Fprintf(w, "The old files are kept in its directories as *%s.\n", r.result.Suffix)
 	}
+	printSection(w, "Next", r.nextSteps())
+}
+
+// nextSteps returns the steps that follow a completed recovery.
+func (r *recoverReport) nextSteps() (steps []string) {
+	g := r.result.Genesis
 	if contradictsPin(r.cfg, g) {
-		kind := "recovered cluster"
-		if r.result.Parent() == nil {
-			kind = "clone"
-		}
-		fmt.Fprintf(w, "Next: set cluster_incarnation = %v in the configuration file of every node of the %s, and start %s.\n", g.Cluster, kind, r.node.Name)
-		return
+		steps = append(steps, fmt.Sprintf(
+			"Set cluster_incarnation = %v in the configuration file of every node of the new cluster.", g.Cluster))
 	}
-	fmt.Fprintf(w, "Next: start %s.", r.node.Name)
-	// A former voter that the configuration file omits, as is usual for a clone, is not expected to start.
-	returning := slices.DeleteFunc(r.cfg.Names(), func(name string) bool { return !slices.Contains(g.Returning, name) })
-	if len(returning) > 0 {
-		fmt.Fprintf(w, " Nodes that start with empty directories join and vote by themselves: %s.",
-			strings.Join(returning, ", "))
+	steps = append(steps, "Start "+r.node.Name+".")
+	if names := r.conflictingNames(); len(names) > 0 {
+		steps = append(steps, fmt.Sprintf(
+			"Stop %s and move their directories to a safe place, because they hold the other history.", strings.Join(names, ", ")))
 	}
+	if len(g.Returning) > 0 {
+		steps = append(steps, fmt.Sprintf("Start %s with empty directories. They join and vote by themselves.",
+			strings.Join(g.Returning, ", ")))
+	}
+	steps = append(steps, awaitedLines(g)...)
 	if learners := r.standbyLearners(); len(learners) > 0 {
-		fmt.Fprintf(w, "\nIf the former voters will not return, run arakoon member promote NODE for each of these "+
-			"learners: %s.", strings.Join(learners, ", "))
+		steps = append(steps, fmt.Sprintf("If the former voters will not return, then run arakoon member promote NODE "+
+			"for each of these learners: %s.", strings.Join(learners, ", ")))
 	}
-	fmt.Fprintln(w)
+	return steps
+}
+
+// awaitedLines describes the wait of a new cluster for its voters, if there is one.
+func awaitedLines(g *core.Genesis) []string {
+	if g.Awaited == 0 {
+		return nil
+	}
+	survivor := g.Voters[0].Name
+	return []string{
+		fmt.Sprintf("%s elects no master until it has been joined by %d of the voters %s.",
+			survivor, g.Awaited, strings.Join(g.Returning, ", ")),
+		advice.ServeAlone(survivor),
+	}
+}
+
+// conflictingNames returns the running members that have stopped with another history.
+func (r *recoverReport) conflictingNames() (names []string) {
+	for _, a := range r.responses {
+		if r.plan != nil && !r.flags.clone && r.plan.ConflictsWith(a) {
+			names = append(names, a.Node)
+		}
+	}
+	return slices.Compact(names)
 }
 
 // standbyLearners returns the running members that the master will not promote by itself, if the recovered
@@ -136,7 +165,7 @@ func (r *recoverReport) printRepeated() error {
 		return r.app.PrintJSON(r.earlierObject("already_recovered"))
 	}
 	w := bufio.NewWriter(r.app.Stdout)
-	fmt.Fprintf(w, "%s is already recovered and has not run since. Nothing was changed.\n", r.node.Name)
+	fmt.Fprintf(w, "%s is already recovered and has not served since. Nothing was changed.\n", r.node.Name)
 	r.printEarlierWarnings(w)
 	r.printResult(w)
 	return w.Flush()
@@ -177,11 +206,11 @@ func (r *recoverReport) earlierStayOff() []string {
 // aheadAdvice returns the next step if running members hold more than the sources.
 func (r *recoverReport) aheadAdvice() string {
 	best := slices.MaxFunc(r.ahead, func(a, b recovery.Response) int { return cmp.Compare(a.Applied, b.Applied) })
-	advice := fmt.Sprintf("stop %s, and add a current copy of its directories here with --from DIR", best.Node)
+	keep := fmt.Sprintf("stop %s, and add a current copy of its directories here with --from DIR", best.Node)
 	if !best.Witness && (r.cfg.Master == "" || r.cfg.Master == best.Node) {
-		advice = fmt.Sprintf("stop %s and run arakoon cluster recover %[1]s on its machine, or add a current copy of its directories here with --from DIR", best.Node)
+		keep = fmt.Sprintf("stop %s and run arakoon cluster recover %[1]s on its machine, or add a current copy of its directories here with --from DIR", best.Node)
 	}
-	return fmt.Sprintf("%s. To give up the updates after instance %d instead, stop %s and repeat this command", advice, r.plan.Through, strings.Join(r.aheadNames(), ", "))
+	return fmt.Sprintf("%s. To give up the updates after instance %d instead, stop %s and repeat this command", keep, r.plan.Through, strings.Join(r.aheadNames(), ", "))
 }
 
 func (r *recoverReport) aheadNames() (names []string) {
@@ -228,6 +257,8 @@ func (r *recoverReport) memberState(name string) string {
 	switch a := r.responses[k]; {
 	case slices.Contains(r.aheadNames(), name):
 		return fmt.Sprintf("running without a majority, and holds MORE (instance %d)", a.Applied)
+	case r.plan.ConflictsWith(a):
+		return fmt.Sprintf("stopped with ANOTHER history (instance %d), and must be emptied afterwards", a.Applied)
 	case a.Applied == 0:
 		return "running without data"
 	default:
@@ -297,6 +328,8 @@ func (r *recoverReport) lostLines() []string {
 	switch dc := p.CompleteDatacentre(); {
 	case r.flags.clone:
 		return lines
+	case slices.ContainsFunc(p.Findings, func(f recovery.Finding) bool { return f.Conflict }):
+		return append(lines, "The cluster has stopped with two histories. Every update that only the other one holds is lost.")
 	case p.Obsolete():
 		return append(lines, "This cluster has been recovered before. All updates of that recovered cluster are lost, and its nodes must stay off.")
 	case p.Complete():
@@ -395,6 +428,9 @@ func (r *recoverReport) commandLine() string {
 	if r.flags.clone {
 		words = append(words, "--clone")
 	}
+	if r.flags.alone {
+		words = append(words, "--alone")
+	}
 	return strings.Join(append(words, "--yes"), " ")
 }
 
@@ -430,7 +466,8 @@ func (r *recoverReport) object() term.Object {
 		"chosen": p.Chosen, "through": p.Through, "undecided_updates": r.undecidedUpdates(), "complete": p.Complete(), "complete_datacentre": p.CompleteDatacentre(),
 		"unreadable_instances": spanObjects(p.Unreadable), "skipped_instances": spanObjects(p.Skipped), "unreadable_ranges": r.lossObjects(),
 		"stay_off": term.OrEmpty(r.stayOff()), "members_ahead": term.OrEmpty(r.aheadNames()),
-		"space_needed_bytes": p.SpaceNeeded()}
+		"conflicting_members": term.OrEmpty(r.conflictingNames()),
+		"space_needed_bytes":  p.SpaceNeeded()}
 	if r.contents != nil {
 		o["contents"] = contentsObject(r.contents)
 	}
@@ -454,6 +491,8 @@ func (r *recoverReport) resultObject(o term.Object) term.Object {
 	if done {
 		o["cluster_incarnation"] = r.result.Genesis.Cluster.String()
 		o["old_files_suffix"] = r.result.Suffix
+		o["joins_needed"] = r.result.Genesis.Awaited
+		o["next_steps"] = r.nextSteps()
 	}
 	return o
 }

@@ -29,10 +29,10 @@ import (
 
 // restoreFlags holds the flags of "restore".
 type restoreFlags struct {
-	point            *backupcmd.PointFlags
-	node, admin      string
-	replace, noUsers bool
-	otherNetwork     bool
+	point               *backupcmd.PointFlags
+	node, admin         string
+	replace, noUsers    bool
+	otherNetwork, alone bool
 }
 
 // RestoreCommand returns the command "arakoon restore".
@@ -53,6 +53,10 @@ repeat it. Then start all nodes in any order, the others with empty directories.
 They copy the data and become voters by themselves. Do not run the command on the
 other machines, because each run creates a separate cluster. Members and addresses
 come from the configuration file.
+
+The node elects no master until a majority of the configured voters has joined it.
+If those machines are gone, pass --alone, or run "arakoon node serve-alone" once the
+node is waiting.
 
 Both key spaces, leases, users, roles, tokens and features are restored. etcd
 revisions jump ahead and their history is compacted. The command lists the users,
@@ -95,6 +99,7 @@ status 9 if the backup is damaged.`,
 	c.Flags().BoolVar(&f.replace, "replace", false, "make the new cluster the successor of the original, and fence its nodes")
 	c.Flags().BoolVar(&f.otherNetwork, "other-network", false,
 		"allow a copy at the original's addresses, in a network that cannot reach the original")
+	c.Flags().BoolVar(&f.alone, "alone", false, aloneUsage)
 	c.Flags().StringVar(&f.admin, "admin", "",
 		"make this certificate name the first admin, or unpin its keys if the backup has users")
 	c.Flags().BoolVar(&f.noUsers, "no-users", false, "if the backup has no users, give every client full access")
@@ -249,16 +254,11 @@ func (r *restoreRun) run(ctx context.Context, files replica.Files) (err error) {
 	o := recovery.RestoreOptions{Backup: r.backup, Files: files, ClusterID: r.cfg.ClusterID, Rule: r.cfg.Rule, Founder: r.node.Name,
 		Store: datafile.RecoveryOptions(r.app, r.cfg), Replace: r.flags.replace, Admin: r.flags.admin,
 		NoUsers: r.flags.noUsers, TLS: r.node.TLSCert != "",
-		InitialAdmin: r.cfg.InitialAdmin,
+		InitialAdmin: r.cfg.InitialAdmin, Voters: configuredVoters(r.cfg), Alone: r.flags.alone,
 		Progress: func(step recovery.Step, done, total int64) error {
 			reportRestoreStep(meter, step, done, total)
 			return ctx.Err()
 		}}
-	for i := range r.cfg.Nodes {
-		if n := &r.cfg.Nodes[i]; n.Voter() {
-			o.Voters = append(o.Voters, configuredMember(r.cfg, n))
-		}
-	}
 	if r.restore, err = recovery.BeginRestore(o); err != nil {
 		return err
 	}

@@ -196,8 +196,10 @@ func (r *restoreRun) nextSteps() (steps []string) {
 	steps = append(steps, "Start "+r.node.Name+".")
 	if len(g.Returning) > 0 {
 		steps = append(steps, fmt.Sprintf("Start %s with empty directories. They copy the data and become voters by themselves. Until then %s holds the only copy.", strings.Join(g.Returning, ", "), r.node.Name))
-		steps = append(steps, fmt.Sprintf("Do NOT run arakoon restore for %s. Each run creates a separate cluster, and all of them would accept writes.", strings.Join(g.Returning, ", ")))
+		steps = append(steps, fmt.Sprintf("Do NOT run arakoon restore for %s. Each run creates a separate cluster. "+
+			"If you have already done so, empty their directories.", strings.Join(g.Returning, ", ")))
 	}
+	steps = append(steps, awaitedLines(g)...)
 	if len(r.result.Revocations.Changes) > 0 {
 		steps = append(steps, "Run the commands above before clients can reach the cluster.")
 	}
@@ -222,7 +224,7 @@ func (r *restoreRun) object() term.Object {
 	o := term.Object{"node": r.node.Name, "source": r.source.Location, "instance": r.result.Point.Instance, "time": nil,
 		"contents":            contentsObject(&r.result.Contents),
 		"cluster_incarnation": g.Cluster.String(), "replaces": replaced, "must_set_cluster_incarnation": r.mustRepin(),
-		"joining": term.OrEmpty(g.Returning),
+		"joining": term.OrEmpty(g.Returning), "joins_needed": g.Awaited,
 		"revoked": revoked, "revoked_unknown": term.OrEmpty(r.result.Revocations.Unknown),
 		"warnings": term.OrEmpty(r.warnings()), "next_steps": r.nextSteps()}
 	if origin := r.backup.Info.Genesis.Cluster; !origin.IsZero() {

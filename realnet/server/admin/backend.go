@@ -49,6 +49,8 @@ type Controller interface {
 	ChangeMembers(o core.MemberRequest, done func(error))
 	// AllowBootstrap lets an empty node take part in bootstrapping a new cluster.
 	AllowBootstrap(done func(error))
+	// ServeAlone lets a recovered or restored node elect itself without waiting for the other voters.
+	ServeAlone(done func(error))
 	// Acknowledge durably clears the node's incidents.
 	Acknowledge(done func(error))
 	// InitArchive makes the master create or adopt the marker of its backup destination.

@@ -15,7 +15,7 @@ import (
 // published state, because by default every Go client requests the membership once per second.
 func (s *Server) health(st *replica.Status) *clusterinfo.Health {
 	vitals := s.backend.Vitals()
-	return &clusterinfo.Health{Role: st.Role.String(), Vote: st.Vote.String(), VoteLost: st.Vote.Lost(),
+	h := &clusterinfo.Health{Role: st.Role.String(), Vote: st.Vote.String(), VoteLost: st.Vote.Lost(),
 		Applied: uint64(st.Applied), Lag: uint64(lag(st)), UpSeconds: int64(time.Since(s.started).Seconds()),
 		Build: cmp.Or(s.cfg.Release, "unknown"), Version: st.Protocol.Version, MaxVersion: st.Protocol.MaxVersion,
 		LeasePeriodMS: s.cfg.LeasePeriod.Milliseconds(),
@@ -27,7 +27,26 @@ func (s *Server) health(st *replica.Status) *clusterinfo.Health {
 		Undecided: undecidedInstance(st), Awaited: st.Protocol.Awaited, Waived: st.Protocol.Setting.Waived,
 		Backup: s.backupHealth(&st.Archive), Incidents: incidentKinds(st), Conflicts: st.ConflictingPeers,
 		Clock: advice.Clock(&st.Clock), Loads: publicLoads(vitals.Loads, time.Now()),
-		Problems: s.problems(st, &vitals), Differences: st.Protocol.Differences, FailedChecks: s.failedChecks(st)}
+		Problems: s.problems(st, &vitals), Differences: st.Protocol.Differences, FailedChecks: s.failedChecks(st),
+		History: historyOf(&st.Ancestry)}
+	if st.Wait.Reason == replica.WaitVoters {
+		h.AwaitedVoters = st.Wait.Names
+		h.JoinsNeeded = st.Wait.Count
+	}
+	return h
+}
+
+// historyOf omits the checksum of the last value, because any client may request the result.
+func historyOf(a *replica.Ancestry) *clusterinfo.History {
+	if !a.Obsolete {
+		return nil
+	}
+	h := &clusterinfo.History{Conflict: a.Notice.ReportsConflict(),
+		Branch: core.EncodeBranch(core.Branch{Commit: a.Branch.Commit, Lineage: a.Branch.Lineage})}
+	if a.UpdatedAt != 0 {
+		h.UpdatedAt = a.UpdatedAt.Time().UTC()
+	}
+	return h
 }
 
 // problems returns the value of Health.Problems.

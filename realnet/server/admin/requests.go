@@ -86,6 +86,11 @@ func (s *Server) bootstrap(w http.ResponseWriter, r *http.Request, o guard.Audit
 	s.execute(w, r, o, s.backend.AllowBootstrap)
 }
 
+// serveAlone handles POST /serve-alone, which ends the wait of a recovered or restored node for the other voters.
+func (s *Server) serveAlone(w http.ResponseWriter, r *http.Request, o guard.AuditEntry) {
+	s.execute(w, r, o, s.backend.ServeAlone)
+}
+
 // locality handles POST /locality?datacentre=NAME&waived=BOOL. With waived=true, updates no longer
 // need an acknowledgement from that datacentre. With waived=false, they need it again.
 func (s *Server) locality(w http.ResponseWriter, r *http.Request, o guard.AuditEntry) {

@@ -132,6 +132,7 @@ func (s *Server) routes() *http.ServeMux {
 	mux.HandleFunc("GET /metrics", s.page(s.Metrics().ServeHTTP))
 	mux.HandleFunc("GET /statusz", s.page(s.statusz))
 	mux.HandleFunc("POST /bootstrap", s.audited("bootstrap", s.authorizeBootstrap, s.requireCluster(s.bootstrap)))
+	mux.HandleFunc("POST /serve-alone", s.privileged("serve alone", s.requireCluster(s.serveAlone)))
 	mux.HandleFunc("POST /handover", s.privileged("hand over", s.requireCluster(s.handOver)))
 	mux.HandleFunc("POST /locality", s.privileged("locality", s.requireCluster(s.locality)))
 	mux.HandleFunc("POST /acknowledge", s.privileged("acknowledge", s.requireCluster(s.acknowledge)))

@@ -57,7 +57,8 @@ type StatusPage struct {
 	Cluster     string `json:"cluster_incarnation"`
 	// Ancestors lists the clusters from which this one was recovered, oldest first.
 	Ancestors []string `json:"ancestors"`
-	// Fenced is true if this node's cluster was replaced by a recovered one. ReplacedBy names that
+	// Fenced is true if this node's cluster was replaced by a recovered one, or has two histories.
+	// ReplacedBy names the recovered
 	// cluster, if the node has learned of it since it started.
 	Fenced     bool     `json:"fenced"`
 	ReplacedBy string   `json:"replaced_by,omitempty"`
@@ -92,7 +93,7 @@ type StatusPage struct {
 	Backup *clusterinfo.BackupStatus `json:"backup,omitempty"`
 	// Hanging lists the jobs that are taking too long, usually because they are blocked on a disk.
 	Hanging []HangPage `json:"hanging"`
-	// ConflictingPeers lists the peers whose branch has recently conflicted with this node's.
+	// ConflictingPeers lists the peers whose branch this fenced node has found to conflict with its own.
 	ConflictingPeers []string `json:"conflicting_peers"`
 	// Incidents lists the events that are reported until an operator acknowledges them, oldest first.
 	Incidents []IncidentPage `json:"incidents"`

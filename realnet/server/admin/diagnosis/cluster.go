@@ -9,6 +9,7 @@
 //	verdict.go   the overall result
 //	findings.go  the Finding type, and the list of checks in priority order
 //	master.go    cluster-wide checks: master, datacentres, membership and versions
+//	histories.go conflicting histories, and a recovered cluster that waits for its voters
 //	nodes.go     per-node checks
 //	backup.go    checks and description of continuous backup
 //	impact.go    the impact of one more failure
@@ -49,13 +50,19 @@ func FromOutside(reports []Report) *Cluster {
 	return c
 }
 
-// betterInformed prefers a recovered cluster to its ancestors, and then the master, a node that can
-// vote, and the node that has applied more.
+// betterInformed prefers a recovered cluster to its ancestors, unless a conflict has stopped it. It then prefers
+// the master, a node that can vote, and the node that has applied more.
 func betterInformed(a, b *clusterinfo.Membership) bool {
 	votes := core.VoteCounts.String()
+	generation := func(m *clusterinfo.Membership) int {
+		if m.Health.StoppedByConflict() {
+			return 0
+		}
+		return len(m.Ancestors)
+	}
 	switch {
-	case len(a.Ancestors) != len(b.Ancestors):
-		return len(a.Ancestors) > len(b.Ancestors)
+	case generation(a) != generation(b):
+		return generation(a) > generation(b)
 	case a.Serving != b.Serving:
 		return a.Serving
 	case (a.Health.Vote == votes) != (b.Health.Vote == votes):

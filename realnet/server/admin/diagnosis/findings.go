@@ -45,8 +45,9 @@ type check func(c *Cluster) []Finding
 // checks lists all checks. Findings of equal severity are shown in this order, which puts causes
 // before their effects.
 var checks = []check{
-	otherClusters, eachHealth(diverged), eachHealth(repairing), noMaster, awaitedDatacentres, eachHealth(diskLow),
-	eachHealth(incidents), eachHealth(conflicts), reported(Critical, fenced),
+	awaitedVoters, conflicts, otherClusters,
+	eachHealth(diverged), eachHealth(repairing), noMaster, awaitedDatacentres, eachHealth(diskLow),
+	eachHealth(incidents), reported(Critical, fenced),
 	reported(Warning, refusedByTLS), eachHealth(hanging), idleStandby, unresponsiveNodes, withoutVotes,
 	unreachableNodes, detachedLearners, eachHealth(damaged),
 	eachHealth(diskNearlyFull), reported(Warning, backupProblem), eachHealth(backupTrouble), partialBackup,

@@ -17,6 +17,8 @@ func (c *Cluster) NextFailure() string {
 	switch {
 	case c.silent(), c.master() != nil && m.Voters == 0:
 		return "Unknown."
+	case c.master() == nil && c.Local.Fenced:
+		return "Updates and reads have already stopped."
 	case c.master() == nil:
 		return "Updates and consistent reads have already stopped. Running nodes still serve local reads."
 	case spare < 0:

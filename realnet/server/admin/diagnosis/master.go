@@ -8,12 +8,11 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
 
 func noMaster(c *Cluster) []Finding {
-	if c.master() != nil || c.Local.Fenced {
+	if c.master() != nil || c.Local.Fenced || c.Local.Health.JoinsNeeded > 0 {
 		return nil
 	}
 	voting := len(c.names(c.Votes))
@@ -21,16 +20,12 @@ func noMaster(c *Cluster) []Finding {
 	election := (2 * slices.Max(c.leasePeriods())).Round(time.Second)
 	f := Finding{Severity: Critical, Summary: "There is no master, although a majority can vote",
 		Next: fmt.Sprintf("wait %s for an election, then check the messaging ports and the nodes' logs", Duration(election))}
-	conflicting := c.names(func(r *Report) bool { return r.Health() != nil && len(r.Health().Conflicts) > 0 })
 	switch undecided := c.undecided(); {
 	case c.silent():
 		f.Summary = "No node has reported its state"
 		f.Next = "check that the nodes are running, and that the addresses, cluster_id and TLS settings are correct"
 	case undecided != nil:
 		f.Summary, f.Next = splitNext("There is no master: " + undecided.Waiting)
-	case len(conflicting) > 0:
-		f.Summary = "There is no master, and " + list(conflicting) + pluralize(conflicting, " reports", " report") + " conflicting histories"
-		f.Next = advice.ConflictWithoutMaster
 	case m.Voters == 0:
 		f.Summary = "There is no master: the cluster has not been bootstrapped, or this node has not joined it yet"
 		_, next := splitNext(c.Local.Health.Waiting)
@@ -67,7 +62,8 @@ func otherClusters(c *Cluster) (all []Finding) {
 func (c *Cluster) replaced(incarnation string) bool {
 	return slices.ContainsFunc(c.Nodes, func(r Report) bool {
 		m := r.Response
-		return m != nil && (slices.Contains(m.Ancestors, incarnation) || m.Fenced && m.Cluster == incarnation)
+		return m != nil && (slices.Contains(m.Ancestors, incarnation) ||
+			m.Fenced && !m.Health.StoppedByConflict() && m.Cluster == incarnation)
 	})
 }
 

@@ -67,12 +67,6 @@ func incidents(name string, h *clusterinfo.Health) *Finding {
 		"read the details in arakoon status "+name+" or in its log, and then run arakoon node acknowledge "+name)
 }
 
-// conflicts skips a node that is waiting, because that node's own report describes the conflict.
-func conflicts(name string, h *clusterinfo.Health) *Finding {
-	return when(len(h.Conflicts) > 0 && h.Waiting == "", Warning, "The history of "+name+" conflicts with that of "+list(h.Conflicts),
-		advice.Conflict)
-}
-
 // freeSpace returns the next step for a node whose disk is full or nearly full. Deleting etcd keys
 // frees nothing while their history is kept.
 func freeSpace(h *clusterinfo.Health) string {
@@ -125,17 +119,17 @@ func withoutVote(name string, h *clusterinfo.Health, next string) *Finding {
 
 // waiting returns the reason why a node cannot participate fully.
 // It skips the causes that other checks report: a lost vote, a diverged state,
-// and datacentres that are blocking updates.
+// and datacentres or voters for which the cluster waits.
 func waiting(m *clusterinfo.Membership) []string {
 	h := m.Health
-	if h.Waiting == h.Repair || h.VoteLost || h.Diverged || h.Undecided != 0 || len(h.Awaited) > 0 {
+	if h.Waiting == h.Repair || h.VoteLost || h.Diverged || h.Undecided != 0 || len(h.Awaited)+h.JoinsNeeded > 0 {
 		return nil
 	}
 	return []string{h.Waiting}
 }
 
 func fenced(m *clusterinfo.Membership) []string {
-	if m.Health.Vote != core.VoteObsolete.String() {
+	if m.Health.Vote != core.VoteObsolete.String() || m.Health.StoppedByConflict() {
 		return nil
 	}
 	return []string{cmp.Or(m.Health.Waiting, "this node is fenced")}
