@@ -175,7 +175,7 @@ func (n *Node) onMismatch(f Feed) {
 // from a node that those changes have removed. Such a node would otherwise stop every empty node that joins.
 // Stopped nodes keep sending their evidence, so a true conflict still takes effect after the catch-up.
 func (n *Node) stopForConflict(peers SeatSet) {
-	lacksChanges := n.learner.commit == 0 || n.members.Epoch < n.members.newestEpoch
+	lacksChanges := n.identity.genesis == nil || n.learner.commit == 0 || n.members.Epoch < n.members.newestEpoch
 	if n.identity.member == 0 && lacksChanges && !n.Obsolete() {
 		return
 	}

@@ -13,7 +13,7 @@ import (
 // The first focused runs with disasters reach every outcome of a rollback and of a recovery.
 func TestDisasters_FocusedRunsReachEveryOutcome(t *testing.T) {
 	t.Parallel()
-	missing := []cluster.Mark{cluster.MarkForked, cluster.MarkRelearned, cluster.MarkSuperseded, cluster.MarkRecovered,
+	missing := []cluster.Mark{cluster.MarkForked, cluster.MarkRelearned, cluster.MarkStopped, cluster.MarkRecovered,
 		cluster.MarkRecoveryCut, cluster.MarkObsolete}
 	if testing.Short() {
 		missing = []cluster.Mark{cluster.MarkForked, cluster.MarkRecovered} // the others are rare

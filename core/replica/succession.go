@@ -11,7 +11,8 @@ import (
 // This file handles a node whose cluster has been replaced by a recovered one (see
 // core/succession.go). The node compares its log with the part that the recovery kept. If it holds
 // nothing more, it sets its files aside and joins the new cluster as an empty node. Otherwise its
-// files may be the last copy of acknowledged updates, so it keeps them and waits for an operator.
+// files may be the last copy of acknowledged updates, so it keeps them and waits for an operator. A node
+// that a conflict has stopped always keeps them.
 
 // IncidentUnmerged means that a member of the old cluster may hold updates that the recovered cluster lacks.
 const IncidentUnmerged IncidentKind = "unmerged_history"
@@ -82,6 +83,9 @@ func (s *succession) startComparison(now core.Time, successor core.Incarnation, 
 	s.joinAt = now.Add(s.r.cfg.Core.LeasePeriod / 4)
 	if from, conflict := s.r.node.Branch().Conflict(a.Branch); conflict {
 		s.keepFiles(now, fmt.Sprintf("its history differs from the recovered one at instance %d", from))
+	} else if s.r.node.StoppedByConflict() {
+		// Two branches can differ before either has chosen a barrier, and the genesis would not show that.
+		s.keepFiles(now, "it has stopped with one of two histories, which may not be the recovered one")
 	} else if s.r.node.UndecidedExceeds(a) {
 		s.keepFiles(now, "it may have accepted updates that the recovery did not keep")
 	}

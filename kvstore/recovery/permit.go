@@ -104,8 +104,7 @@ func (p *Plan) Ahead(responses []Response) (ahead []Response) {
 	return ahead
 }
 
-// ConflictsWith reports whether a running node has stopped with another branch than that of the sources. Such
-// a node keeps its files, and joins the recovered cluster only once an operator has emptied its directories.
+// ConflictsWith reports whether a running node has stopped with another branch than that of the sources.
 func (p *Plan) ConflictsWith(r Response) bool {
 	differs := func(s *source) bool {
 		_, conflict := s.branch().Conflict(r.Branch)

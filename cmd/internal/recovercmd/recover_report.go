@@ -78,9 +78,9 @@ func (r *recoverReport) nextSteps() (steps []string) {
 			"Set cluster_incarnation = %v in the configuration file of every node of the new cluster.", g.Cluster))
 	}
 	steps = append(steps, "Start "+r.node.Name+".")
-	if names := r.conflictingNames(); len(names) > 0 {
+	if names := r.stoppedNames(); len(names) > 0 {
 		steps = append(steps, fmt.Sprintf(
-			"Stop %s and move their directories to a safe place, because they hold the other history.", strings.Join(names, ", ")))
+			"Stop %s and move their directories to a safe place, because a node that a conflict has stopped keeps its files.", strings.Join(names, ", ")))
 	}
 	if len(g.Returning) > 0 {
 		steps = append(steps, fmt.Sprintf("Start %s with empty directories. They join and vote by themselves.",
@@ -107,10 +107,10 @@ func awaitedLines(g *core.Genesis) []string {
 	}
 }
 
-// conflictingNames returns the running members that have stopped with another history.
-func (r *recoverReport) conflictingNames() (names []string) {
+// stoppedNames returns the running members that a conflict has stopped, whichever history they hold.
+func (r *recoverReport) stoppedNames() (names []string) {
 	for _, a := range r.responses {
-		if r.plan != nil && !r.flags.clone && r.plan.ConflictsWith(a) {
+		if a.Stopped && !r.flags.clone {
 			names = append(names, a.Node)
 		}
 	}
@@ -258,7 +258,7 @@ func (r *recoverReport) memberState(name string) string {
 	case slices.Contains(r.aheadNames(), name):
 		return fmt.Sprintf("running without a majority, and holds MORE (instance %d)", a.Applied)
 	case r.plan.ConflictsWith(a):
-		return fmt.Sprintf("stopped with ANOTHER history (instance %d), and must be emptied afterwards", a.Applied)
+		return fmt.Sprintf("stopped with ANOTHER history (instance %d)", a.Applied)
 	case a.Applied == 0:
 		return "running without data"
 	default:
@@ -466,7 +466,7 @@ func (r *recoverReport) object() term.Object {
 		"chosen": p.Chosen, "through": p.Through, "undecided_updates": r.undecidedUpdates(), "complete": p.Complete(), "complete_datacentre": p.CompleteDatacentre(),
 		"unreadable_instances": spanObjects(p.Unreadable), "skipped_instances": spanObjects(p.Skipped), "unreadable_ranges": r.lossObjects(),
 		"stay_off": term.OrEmpty(r.stayOff()), "members_ahead": term.OrEmpty(r.aheadNames()),
-		"conflicting_members": term.OrEmpty(r.conflictingNames()),
+		"stopped_members": term.OrEmpty(r.stoppedNames()),
 		"space_needed_bytes":  p.SpaceNeeded()}
 	if r.contents != nil {
 		o["contents"] = contentsObject(r.contents)

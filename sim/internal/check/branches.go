@@ -2,13 +2,12 @@ package check
 
 import (
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
 // This file implements the part of the one-history check that concerns votes. Two nodes that have committed
-// different values must not vote for each other.
+// different values must not vote for each other, and must stop once a message proves it.
 
 // branchState is the state of that check for one process.
 type branchState struct {
@@ -16,13 +15,8 @@ type branchState struct {
 	conflicting *core.Envelope
 	// evident is true if the process can know of that conflict.
 	evident bool
-	reports [config.MaxNodes]conflictReport // by sender
-}
-
-// conflictReport records that a peer has reported a conflict.
-type conflictReport struct {
-	disk  core.Incarnation // the peer's disk
-	until core.Time        // the process must remember the report until this time on its clock
+	// mustStop is true if the process is a voter, and must believe that evidence.
+	mustStop bool
 }
 
 // noteBranchOf prepares checkKeptApart for a message that the process is about to handle.
@@ -30,7 +24,6 @@ func (n *node) noteBranchOf(env *core.Envelope) {
 	if len(n.W.Truths) == 1 {
 		return
 	}
-	reported := n.noteConflictReport(env)
 	other := n.OtherBranch(env)
 	if other == nil || n.Position() <= other.SharedWith(n.Truth) {
 		return
@@ -42,28 +35,16 @@ func (n *node) noteBranchOf(env *core.Envelope) {
 	}
 	theirs := oracle.Summary{Log: other.Log, Branch: env.Branch}
 	n.branch.conflicting = env
-	n.branch.evident = reported || theirs.ProvesConflict(oracle.Summary{Log: n.Truth.Log, Branch: own})
+	n.branch.evident = theirs.ProvesConflict(oracle.Summary{Log: n.Truth.Log, Branch: own})
+	n.branch.mustStop = n.branch.evident && s.Voter && n.MustBelieve(env, &s) && s.Reopening == "" && !n.Closing
 }
 
-// noteConflictReport reports whether the sender has reported a conflict within the last disk timeout, and
-// has not withdrawn that report since.
-func (n *node) noteConflictReport(env *core.Envelope) bool {
-	r := &n.branch.reports[env.From]
-	if r.disk != env.FromInc {
-		*r = conflictReport{disk: env.FromInc}
+// checkStoppedByProof checks the process after it has handled a message.
+func (n *node) checkStoppedByProof() {
+	if n.branch.mustStop {
+		n.W.Report(oracle.CheckStopped(n.branch.conflicting, n.Status().Ancestry.Obsolete))
 	}
-	switch m := env.Msg.(type) {
-	case *core.Compare:
-		if m.Conflict && env.ToInc == n.Ledger.Incarnation {
-			r.until = n.ClockFn().Add(n.DiskTimeout())
-		}
-	case *core.CompareReply:
-		if m.ConflictFrom == 0 || m.ConflictFrom > n.Position() {
-			r.until = 0
-		}
-	default:
-	}
-	return n.ClockFn() < r.until
+	n.branch = branchState{}
 }
 
 // checkKeptApart checks a step that the process takes while it handles a message.

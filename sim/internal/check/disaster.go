@@ -5,7 +5,6 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
-	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
@@ -22,20 +21,39 @@ func (n *node) checkOneBranch(i core.Instance, isValue func(core.Value) bool) (f
 	return found
 }
 
-// checkSetAside checks a request to reopen the node. A node may set its files aside only if they conflict
-// with a branch that has had a serving master, or if a recovery has kept all of their updates. No fault of
-// its own disk is a reason, because a node repairs its files in place.
+// checkSetAside checks a request to reopen the node. A node may set its files aside only if a recovery has kept
+// all of their updates. No fault of its own disk is a reason, because a node repairs its files in place.
 func (n *node) checkSetAside(request *replica.Reopen) *oracle.Violation {
 	if !request.SetAside {
 		return nil
 	}
-	if successor := n.W.SuccessorOf(n.Truth); successor != nil && n.Replaced() {
-		return oracle.CheckJoin(n.Seat, n.Unmerged(successor, true))
+	successor := n.W.SuccessorOf(n.Truth)
+	if v := oracle.CheckSetAside(n.Seat, successor != nil && n.Replaced()); v != nil {
+		return v
 	}
-	n.W.Coverage.Hit(cluster.MarkSuperseded)
-	conflict := slices.ContainsFunc(n.W.Truths, func(t *cluster.Truth) bool {
-		return t.Served && n.Truth.SameCluster(t) && n.Ledger.ConflictsWith(t.Log, n.Position())
-	})
-	reported := request.Incident != nil && request.Incident.Kind == replica.IncidentWritesLost
-	return oracle.CheckSetAside(n.Seat, conflict, reported)
+	return oracle.CheckJoin(n.Seat, n.Unmerged(successor, true))
+}
+
+// checkStop checks that a node whose log records a stop had a reason for it.
+func (n *node) checkStop() *oracle.Violation {
+	if !n.Ledger.Obsolete {
+		return nil
+	}
+	return n.Ledger.CheckStop(n.W.SuccessorOf(n.Truth) != nil)
+}
+
+// checkFounded checks the first campaign in a recovered cluster that must wait for its former voters.
+func (n *node) checkFounded(e *core.Event) *oracle.Violation {
+	if e.Action != core.ActStart || !n.Truth.MustAwaitVoters {
+		return nil
+	}
+	n.Truth.MustAwaitVoters = false
+	g := n.Truth.Log.Genesis
+	joined := 0
+	for _, other := range n.W.Nodes {
+		if own := other.Ledger.Genesis; own != nil && own.Cluster == g.Cluster && slices.Contains(g.Returning, other.Name()) {
+			joined++
+		}
+	}
+	return oracle.CheckFounded(g, joined)
 }

@@ -33,6 +33,7 @@ func (c *Checker) checkPeriodically() {
 			c.w.Report(checkAppliedIndex(n.Seat, s.Applied, s.Commit))
 		}
 		n.noteRepair()
+		c.w.Report(n.checkStop())
 	}
 }
 
@@ -157,7 +158,7 @@ func (c *Checker) BeforeInput(of *cluster.Node, in *cluster.Input) {
 func (c *Checker) AfterInput(n *cluster.Node, in *cluster.Input) {
 	switch in.Kind {
 	case cluster.InMessage:
-		c.node(n).branch.conflicting = nil
+		c.node(n).checkStoppedByProof()
 		c.node(n).afterMessage(n.ClockFn(), &in.Env)
 	case cluster.InFinish:
 		// A read may have found entries missing from the log, which makes the node wait for a snapshot.

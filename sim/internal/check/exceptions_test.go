@@ -78,21 +78,6 @@ func TestMaxQueued_ExceedsTheWaitingRequestsOnlyAfterAForwardedUpdate(t *testing
 	}
 }
 
-// Each condition of exception.DisputedReminder is necessary.
-func TestDisputes_NeedsARollbackAConflictAndADifferentEntry(t *testing.T) {
-	for _, missing := range []string{"", "rollback", "conflict", "entry"} {
-		n := inspect(newStage(stage.Options(3)).Boot())
-		status := replica.Status{Last: 1, ConflictingPeers: []string{oracle.Pick(missing == "conflict", "n2", "n1")}}
-		if missing != "rollback" {
-			n.Truth.Log.RolledBack()
-		}
-		if missing != "entry" {
-			n.Ledger.At(1)[0].Digest++
-		}
-		require.Equal(t, missing == "", n.disputes(1, &status), "without the %s", missing)
-	}
-}
-
 // Every exception is described completely, applies to registered checks, and is named by a test.
 func TestExceptions_HaveCases(t *testing.T) {
 	var tests []byte

@@ -30,7 +30,6 @@ func (c *Checker) checkLeases(t *cluster.Truth) {
 			}
 		}
 	}
-	t.Served = t.Served || serving != 0
 	c.w.ReportUnless(t.Leases.Check(serving), exception.OverlappingLeases, c.w.Opts.Drift)
 	for _, n := range c.w.Nodes {
 		if serving.Has(n.Seat) {

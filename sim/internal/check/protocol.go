@@ -36,6 +36,7 @@ func (n *node) checkAction(e *core.Event) {
 		w.Report(oracle.CheckReplaced(n.Seat, e.Action))
 	}
 	n.checkKeptApart(e)
+	w.Report(n.checkFounded(e))
 	if e.Action == core.ActTake {
 		w.Report(n.checkOneBranch(e.Instance, func(v core.Value) bool { return v.Hash() == e.ValueHash }))
 	}

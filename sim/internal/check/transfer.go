@@ -93,30 +93,12 @@ func (n *node) checkReminder(now core.Time, env *core.Envelope, m *core.Identity
 	if id == 0 || id < own || c.Voter(env.From).Incarnation != env.FromInc && env.Epoch <= c.From {
 		return nil
 	}
-	if n.W.Exceptions.Waive(exception.DisputedReminder, n.disputes(env.From, &s)) {
-		return nil
-	}
 	held := core.Acknowledged{B: s.Promised, Through: s.Last}
 	// Entries that corruption removed from this disk image are not evidence of a rollback.
 	if n.Ledger.RolledBack && s.Vote == core.VoteDamaged {
 		held.Through = max(held.Through, n.Ledger.Last)
 	}
 	return n.Truth.Sends.CheckAcknowledged(n.Seat, id, m.Acked, held)
-}
-
-// disputes reports whether the node has found a conflict with the peer after the rollback of a majority, and
-// really has an uncommitted entry that differs from the chosen value.
-func (n *node) disputes(peer core.Seat, s *replica.Status) bool {
-	if !slices.Contains(s.ConflictingPeers, config.NodeName(peer)) || !n.Truth.Log.HasStaleVotes() {
-		return false
-	}
-	for i := s.Commit + 1; i <= s.Last; i++ {
-		chosen, ok := n.Truth.Log.Chosen(i)
-		if held := n.Ledger.At(i); ok && len(held) > 0 && held[len(held)-1].Digest != chosen {
-			return true
-		}
-	}
-	return false
 }
 
 // checkSnapshotRequests checks the snapshot requests that the process sends in one event loop

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 )
@@ -121,6 +122,9 @@ func (w *World) lead(t *Truth) {
 
 // IsRunning reports whether the node has a process that has opened its files.
 func (n *Node) IsRunning() bool { return n.Up && n.Replica != nil }
+
+// Status returns the status of the node's process, which must be running.
+func (n *Node) Status() replica.Status { return n.Replica.Status(n.ClockFn()) }
 
 // Position returns the last instance that the node knows to be chosen.
 func (n *Node) Position() core.Instance {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
+	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
@@ -29,6 +30,8 @@ type Disaster struct {
 	// Interruptions is the number of recoveries that a power loss has interrupted.
 	Interruptions int
 	struck        bool // the run has had a disaster
+	// strandedAt is the time since which the operator has seen a stopped node beside a viable cluster, or 0.
+	strandedAt int64
 }
 
 // disasterPhase is the progress of a disaster. It advances in the order of the constants and then
@@ -65,6 +68,7 @@ const (
 	PartCrash
 	PartReplaced
 	PartReturn
+	PartWait
 )
 
 // The ways in which the nodes that a rollback has not touched can be absent afterwards.
@@ -95,6 +99,7 @@ var disasterParts = [...]struct {
 	PartReplaced: {ppm: 500_000, words: []string{"later", "immediately"}},
 	PartReturn: {ppm: 600_000, words: []string{
 		"never gets its old disks back", "returns with its old disks", "keeps running behind a network partition"}},
+	PartWait: {ppm: 500_000, words: []string{"serves alone", "waits for a majority of the former voters"}},
 }
 
 // maxRecoveryOps is about the number of disk operations of a recovery.
@@ -394,7 +399,7 @@ func (w *World) viable(t *Truth) bool {
 	c := t.Log.Configuration(top + 1)
 	for _, n := range w.Nodes {
 		if c.Voter(n.Seat).Incarnation != n.Ledger.Incarnation ||
-			n.Ledger.RolledBack && n.Vote() == core.VoteForgotten || n.disputes(t) || n.reportsOldCopy() {
+			n.Ledger.RolledBack && n.Vote() == core.VoteForgotten || n.Replaced() {
 			able &^= n.Self()
 		}
 	}
@@ -404,13 +409,6 @@ func (w *World) viable(t *Truth) bool {
 // hasNodes reports whether any node belongs to branch t.
 func (w *World) hasNodes(t *Truth) bool {
 	return slices.ContainsFunc(w.Nodes, func(n *Node) bool { return n.Truth == t })
-}
-
-// disputes reports whether the node has accepted a value other than the one that t has chosen, and
-// refuses to replace it. Such a node helps t only after a serving master has superseded it.
-func (n *Node) disputes(t *Truth) bool {
-	return n.fits(t) && n.IsRunning() && n.Ledger.Genesis != nil &&
-		len(n.Replica.Status(n.ClockFn()).ConflictingPeers) > 0 && n.Ledger.ConflictsWith(t.Log, n.Position())
 }
 
 // observe chooses the branch to which the cluster must converge, and ends the disaster once it has.
@@ -444,25 +442,43 @@ func (d *Disaster) observe() {
 	d.phase = noDisaster
 }
 
-// endSecondMajority lets the operator empty the nodes of another branch that also has a master, once
-// that master has reported the conflict. A rollback across a change of voters can leave two majorities,
-// and neither yields to the other (see core/branch.go).
-func (w *World) endSecondMajority() {
-	for _, master := range w.Nodes {
-		t := master.Truth
-		if t == w.Truth || !t.SameCluster(w.Truth) || !master.IsRunning() || w.Truth.Leases.Holder == core.NoSeat {
-			continue
-		}
-		s := master.Replica.Status(master.ClockFn())
-		if s.Role != core.RoleMaster || len(s.ConflictingPeers) == 0 || !w.viable(t) || !w.viable(w.Truth) {
-			continue
-		}
-		for _, n := range w.Nodes {
-			if n.Truth == t && !n.fits(w.Truth) {
-				w.emptyDirectories(n)
-			}
+// emptyStranded lets the operator empty the nodes that a conflict has stopped although the cluster keeps a
+// master. The cluster has removed such a node, or knows of a removal that the node has missed. The operator
+// first allows time for the conflict to stop the cluster.
+func (d *Disaster) emptyStranded() {
+	w := d.w
+	stranded := slices.DeleteFunc(w.RequiredNodes(), func(n *Node) bool { return !n.reportsConflict() })
+	switch {
+	case len(stranded) == 0 || w.Truth.Leases.Holder == core.NoSeat:
+		d.strandedAt = 0
+	case d.strandedAt == 0:
+		d.strandedAt = w.Now
+	case w.Now >= d.strandedAt+2*int64(w.Opts.Lease):
+		for _, n := range stranded {
+			w.Report(oracle.CheckStranded(n.Seat, hasRemovals(w.Nodes[w.Truth.Leases.Holder].Status().Members)))
+			w.emptyDirectories(n)
 		}
 	}
+}
+
+// overrideWait lets the survivor of a recovered cluster serve alone if too few former voters can join it.
+func (d *Disaster) overrideWait() {
+	w := d.w
+	for _, n := range w.RequiredNodes() {
+		if n.Truth != w.Truth || !n.IsRunning() || n.Status().Wait.Reason != replica.WaitVoters {
+			continue
+		}
+		gone := func(other *Node) bool { return !d.returning.Has(other.Seat) }
+		if len(slices.DeleteFunc(w.RequiredNodes(), gone)) < int(n.Ledger.Genesis.Awaited) {
+			w.ServeAlone(n)
+		}
+	}
+}
+
+// ServeAlone ends the wait of a recovered node for the former voters.
+func (w *World) ServeAlone(n *Node) {
+	n.Truth.MustAwaitVoters = false
+	w.SendAdmin(n, (*replica.Replica).ServeAlone, func(*Request) {})
 }
 
 // Assist performs the steps of the liveness phase that follow from a disaster. If no branch has a majority
@@ -474,14 +490,15 @@ func (d *Disaster) Assist() {
 		return
 	}
 	// A node that was not a member when the cluster converged may have been added since, with the
-	// branch that the disaster had cut off. Such a node may also reveal the rollback to a sole voter.
-	unsettled := func(n *Node) bool { return n.Truth.SameCluster(w.Truth) && (n.Truth != w.Truth || n.reportsOldCopy()) }
+	// branch that the disaster had cut off. Such a node stops the cluster.
+	unsettled := func(n *Node) bool { return n.Truth.SameCluster(w.Truth) && (n.Truth != w.Truth || n.Replaced()) }
 	if !d.Active() && slices.ContainsFunc(w.RequiredNodes(), unsettled) {
 		d.phase = disasterAftermath
 		d.settledAt = 0
 	}
 	w.wipeObsolete()
-	w.endSecondMajority()
+	d.emptyStranded()
+	d.overrideWait()
 	if d.Active() && !w.viable(w.Truth) {
 		w.recoverFromBest()
 	}

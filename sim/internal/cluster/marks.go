@@ -80,7 +80,7 @@ const (
 	MarkForked
 	MarkChangedBranch
 	MarkRelearned
-	MarkSuperseded
+	MarkStopped
 	MarkRecovered
 	MarkRecoveryCut
 	MarkObsolete
@@ -173,7 +173,7 @@ var markTable = [markEnd]markInfo{
 	MarkForked:             {"forked", "a rolled-back majority chose a second value for an instance", 0},
 	MarkChangedBranch:      {"changed-history", "a running node that fitted two histories committed a value of the other one", 0},
 	MarkRelearned:          {"relearned", "a cluster survived a rollback of its majority without a second history", 0},
-	MarkSuperseded:         {"superseded", "a node set its files aside because another history had won", 0},
+	MarkStopped:            {"stopped", "a node stopped because two histories exist", 0},
 	MarkRecovered:          {"recovered", "an operator recovered the cluster from one survivor", 0},
 	MarkRecoveryCut:        {"recovery-cut", "a power loss interrupted a recovery", 0},
 	MarkObsolete:           {"obsolete", "a member of a replaced cluster was fenced", 0},

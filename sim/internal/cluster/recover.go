@@ -139,7 +139,8 @@ func (d *Disaster) recoverWhenRunning(survivor *Node, lost []Image) {
 	case 1:
 		copies = copies[:min(1, len(copies))]
 	}
-	w.Recover(survivor, Recovery{From: copies, SkipFromEnd: d.choose(PartSkip), CrashAt: d.choose(PartCrash)})
+	w.Recover(survivor, Recovery{From: copies, SkipFromEnd: d.choose(PartSkip), CrashAt: d.choose(PartCrash),
+		Alone: d.choose(PartWait) == 0})
 }
 
 // Recovery holds the options of World.Recover.
@@ -151,6 +152,7 @@ type Recovery struct {
 	// CrashAt is the position, counting from 1, of the disk operation before which a power loss
 	// interrupts the first attempt. It is 0 for no interruption.
 	CrashAt int
+	Alone   bool // the survivor does not wait for the former voters
 }
 
 // Recover stops a running node, recovers a new cluster from its files, and starts it again. The new
@@ -169,6 +171,7 @@ func (w *World) Recover(n *Node, r Recovery) {
 		return
 	}
 	opts := n.recoveryOptions(sources)
+	opts.Alone = r.Alone
 	plan, err := recovery.Examine(opts)
 	if errors.Is(err, recovery.ErrConflict) && old.Log.HasStaleVotes() && len(sources) > 1 {
 		r.From = nil // two logs hold different values in a ballot that was used twice
@@ -196,6 +199,7 @@ func (w *World) Recover(n *Node, r Recovery) {
 		w.FailAndEnd("recovery-keeps", "the recovery of n%d from intact files failed: %v", n.Seat, err)
 		return
 	}
+	w.Truth.MustAwaitVoters = !r.Alone
 	w.Coverage.Hit(MarkRecovered)
 	w.release(n.Self())
 }
@@ -317,16 +321,17 @@ func readRecoveryPoint(header *oracle.Batch, view *kvstore.View) (r oracle.Recov
 	return r, err
 }
 
-// recoverFromBest recovers the cluster from the running node that has the most entries. It prefers a
-// node that no other knows to be removed, because the others would not believe that node's recovery.
+// recoverFromBest recovers the cluster from the running node that has the most entries, in whichever
+// branch. It prefers a node that no other knows to be removed, because the others would not believe that node's
+// recovery.
 func (w *World) recoverFromBest() {
 	candidates := slices.DeleteFunc(w.NodesIn(w.Opts.Eligible(w.Seats())), func(n *Node) bool {
-		return n.Truth != w.Truth || !n.IsRunning() || !n.DiskHealthy()
+		return !n.Truth.SameCluster(w.Truth) || !n.IsRunning() || !n.DiskHealthy()
 	})
 	if len(candidates) == 0 {
 		// A process that has survived a disk fault counts as unhealthy until it is restarted.
 		for _, n := range w.Nodes {
-			if n.Truth == w.Truth && n.IsRunning() && n.MayStop {
+			if n.Truth.SameCluster(w.Truth) && n.IsRunning() && n.MayStop {
 				w.Restart(n)
 			}
 		}
@@ -347,34 +352,58 @@ func (n *Node) knownAsRemoved() bool {
 	})
 }
 
-// noteReplacement records that a message informs the node that its cluster has been replaced. A node
-// need not believe a sender that it knows to be removed.
+// noteReplacement records that the node has stopped, or that the message that it is about to handle must stop it.
 func (n *Node) noteReplacement(env *core.Envelope) {
-	if n.replaced || len(n.W.Truths) == 1 || env.ToInc != n.Ledger.Incarnation {
+	if n.replaced || !n.W.Disaster.struck {
 		return
 	}
+	s := n.Status()
+	n.replaced = s.Ancestry.Obsolete || n.mustStopFor(env, &s)
+	n.W.Coverage.HitIf(n.replaced && n.W.SuccessorOf(n.Truth) != nil, MarkObsolete)
+	n.W.Coverage.HitIf(s.Ancestry.Notice.ReportsConflict(), MarkStopped)
+}
+
+// mustStopFor reports whether a message informs the node that its cluster has ended. A node need not believe a
+// sender that it knows to be removed, or a report of a conflict from a sender that may have missed a removal.
+func (n *Node) mustStopFor(env *core.Envelope, s *replica.Status) bool {
 	own := n.dataCluster()
-	if own.IsZero() {
-		return
+	// The process enters its cluster only when it learns that the genesis is durable.
+	entered := !own.IsZero() && (s.Cluster == own || s.Protocol.Setting.Members.Cluster == own)
+	if !entered || !n.MustBelieve(env, s) {
+		return false
 	}
 	switch m := env.Msg.(type) {
 	case *core.Obsolete:
-		n.replaced = env.Cluster == own
+		informed := env.Branch.Commit >= s.Members.Instance || !hasRemovals(s.Members)
+		return env.Cluster == own && (!m.ReportsConflict() || s.Voter && informed)
 	case *core.Identity:
-		n.replaced = m.Genesis != nil && m.Genesis.Ancestor(own) != nil
+		return m.Genesis != nil && m.Genesis.Ancestor(own) != nil
 	default:
+		return false
 	}
-	if n.replaced {
-		// The process enters its cluster only when it learns that the genesis is durable.
-		s := n.Replica.Status(n.ClockFn())
-		entered := s.Cluster == own || s.Protocol.Setting.Members.Cluster == own
-		n.replaced = entered && !s.Members.WasRemoved(config.NodeName(env.From))
-	}
-	n.W.Coverage.HitIf(n.replaced, MarkObsolete)
 }
 
-// Replaced reports whether the node's process has been informed that its cluster was replaced, or
-// its log records this.
+// MustBelieve reports whether a message is addressed to the node's disk, and comes from a sender that the node,
+// whose status is s, does not know to be removed.
+func (n *Node) MustBelieve(env *core.Envelope, s *replica.Status) bool {
+	return env.ToInc == n.Ledger.Incarnation && !s.Members.WasRemoved(config.NodeName(env.From))
+}
+
+// hasRemovals reports whether m records that an operator has removed a node, even if it was added again.
+func hasRemovals(m core.Membership) bool {
+	m.Voters = nil
+	m.Learners = nil
+	m.Change = core.Change{}
+	for seat := range core.Seat(config.MaxNodes) {
+		if m.WasRemoved(config.NodeName(seat)) {
+			return true
+		}
+	}
+	return false
+}
+
+// Replaced reports whether the node's process has stopped or must have stopped, because its cluster was replaced
+// or has two branches, or whether its log records this.
 func (n *Node) Replaced() bool { return n.replaced || n.Ledger.Obsolete }
 
 // isObsolete reports whether the node is running and obsolete, and has recorded that if it has a log.
@@ -384,11 +413,15 @@ func (n *Node) isObsolete() bool {
 
 // needsWipe reports whether the node belongs to a replaced cluster and is not required to join the
 // successor by itself. That is the case if it holds updates that the recovery did not keep, if its
-// log no longer shows whether it does, or if its branch had forked from the recovered one.
+// log no longer shows whether it does, if its branch had forked from the recovered one, or if a conflict
+// has stopped it.
 func (n *Node) needsWipe() bool {
 	successor := n.W.Truth.Log
 	if !n.isObsolete() || n.Truth.SameCluster(n.W.Truth) {
 		return false
+	}
+	if n.Ledger.Conflict {
+		return true
 	}
 	kept := successor.Genesis.Ancestor(n.dataCluster())
 	beforeTail := kept.Through - core.Instance(len(kept.Tail))
@@ -424,10 +457,9 @@ func (n *Node) reportsUnmerged() bool {
 	return n.needsWipe() && n.Replica.Status(n.ClockFn()).Wait.Reason == replica.WaitObsoleteUnmerged
 }
 
-// reportsOldCopy reports whether the node neither votes nor believes a successor, because it was
-// rolled back to a time when it was the only voter (see core.Node.Forked).
-func (n *Node) reportsOldCopy() bool {
-	return n.IsRunning() && n.Replica.Status(n.ClockFn()).Wait.Reason == replica.WaitForked
+// reportsConflict reports whether the node has stopped because of a conflict, and knows of no recovery since.
+func (n *Node) reportsConflict() bool {
+	return n.IsRunning() && n.Status().Wait.Reason == replica.WaitConflict
 }
 
 // distrustsSuccessor reports whether a member of a replaced cluster knows every member that could invite it
@@ -446,7 +478,7 @@ func (n *Node) distrustsSuccessor() bool {
 // themselves, once they have reported that they keep their files.
 func (w *World) wipeObsolete() {
 	for _, n := range w.Nodes {
-		if n.reportsUnmerged() || !n.Truth.SameCluster(w.Truth) && (n.reportsOldCopy() || n.distrustsSuccessor()) {
+		if n.reportsUnmerged() || !n.Truth.SameCluster(w.Truth) && n.distrustsSuccessor() {
 			w.emptyDirectories(n)
 		}
 	}

@@ -121,7 +121,6 @@ type Truth struct {
 	Applies      *oracle.Applies
 	Members      oracle.Members
 	Leases       oracle.Leases
-	Served       bool // whether a master of this branch has ever held the lease
 	Serving      oracle.Serving
 	ClientLeases oracle.ClientLeases
 	Locality     oracle.Locality
@@ -132,6 +131,9 @@ type Truth struct {
 	Reference    *oracle.Reference
 	Digests      oracle.Digests
 	Cache        *tree.Cache // page cache shared by the stores opened on disk images
+
+	// MustAwaitVoters is true from a recovery until its first election, unless the operator has waived the wait.
+	MustAwaitVoters bool
 
 	Submissions oracle.Submissions
 	Orders      oracle.ConnectionOrder

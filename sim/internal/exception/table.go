@@ -187,13 +187,6 @@ var (
 		Period: "Instances in which one of the two values predates the rollback. For spec-step, the rest of the run.",
 		Reason: "The majority has forgotten its votes. A second value starts a branch, which is checked separately.",
 	})
-	DisputedReminder = define(Exception{
-		Name:   "disputed-reminder",
-		Checks: []string{"durable-before-send"},
-		Rule:   "A node gives up its vote once a peer reveals that its disk was rolled back.",
-		Period: "While the node reports a conflict with that peer, and holds an entry that contradicts a chosen value.",
-		Reason: "The entry may have begun a new branch, whose voters must not all lose their votes to the old one.",
-	})
 	ReusedBallot = define(Exception{
 		Name:   "reused-ballot",
 		Checks: []string{"one-value-per-ballot", "one-configuration", "spec-step"},
@@ -241,7 +234,7 @@ var (
 		Name:   "conflict-not-evident",
 		Checks: []string{"one-history"},
 		Rule:   "A node sends no promise, vote or lease grant to a peer whose history conflicts with its own.",
-		Period: "One message whose barriers and checksum do not prove the conflict, if the peer has not reported it.",
+		Period: "One message whose barriers and checksum do not prove the conflict.",
 		Reason: "The peer cannot be told from one that is merely ahead. The node still must not commit its values.",
 	})
 )

@@ -107,6 +107,14 @@ func is(v core.Value) func(core.Value) bool {
 }
 
 var oneBranchCases = []Case{
+	{Flaw: "a voter ignores proof of a conflict", Run: func(flawed bool) *Violation {
+		return CheckStopped(&core.Envelope{Msg: &core.Probe{}}, !flawed)
+	}},
+	{Flaw: "a cluster that has removed nobody ignores a stopped member", Run: func(flawed bool) *Violation { return CheckStranded(0, !flawed) }},
+	{Flaw: "a recovered cluster elects a master with half of its voters", Run: func(flawed bool) *Violation {
+		g := &core.Genesis{Voters: []core.Voter{{Name: "n0"}}, Returning: []string{"n1", "n2", "n3"}}
+		return CheckFounded(g, Pick(flawed, 1, 2))
+	}},
 	{Flaw: "a node grants a lease to the master of a conflicting history", Run: func(flawed bool) *Violation {
 		env := &core.Envelope{From: 1, Msg: &core.Heartbeat{B: Ballot(2, 2)}}
 		return CheckKeptApart(env, Pick(flawed, core.ActGrant, core.ActStepDown))
@@ -130,11 +138,14 @@ func recoveryAfter(start core.Instance) RecoveryPoint {
 }
 
 var trueConflictCases = []Case{
-	{Flaw: "a node that is merely behind sets its files aside", Run: func(flawed bool) *Violation {
-		old, young, ledgers := forked()
-		return CheckSetAside(2, ledgers[2].ConflictsWith(Pick(flawed, old, young), 2), true)
+	{Flaw: "a node gives up its history without an operator", Run: func(flawed bool) *Violation { return CheckSetAside(2, !flawed) }},
+	{Flaw: "a node stops although no disk was rolled back", Run: func(flawed bool) *Violation {
+		g := &ChosenLog{Slots: []Slot{{Votes: []Vote{{Stale: !flawed}}}}}
+		return (&Ledger{log: g, Obsolete: true, Conflict: true}).CheckStop(true)
 	}},
-	{Flaw: "a superseded node records no incident", Run: func(flawed bool) *Violation { return CheckSetAside(2, true, !flawed) }},
+	{Flaw: "a node is fenced although nobody has recovered its cluster", Run: func(flawed bool) *Violation {
+		return (&Ledger{Obsolete: true}).CheckStop(!flawed)
+	}},
 	{Flaw: "an old member gives up an update that the recovery did not keep", Run: func(flawed bool) *Violation {
 		old, _, ledgers := forked()
 		kept := old.Salvage(ledgers[2:])[:Pick(flawed, 2, 3)]

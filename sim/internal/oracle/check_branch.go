@@ -55,17 +55,6 @@ func (s Summary) oldestBarrier() core.Instance {
 	return i
 }
 
-// ConflictsWith reports whether the log, or the store next to it, holds a value that differs from
-// the one that g has chosen. commit is the node's commit index, which may not be durable yet.
-func (l *Ledger) ConflictsWith(g *ChosenLog, commit core.Instance) bool {
-	for i := core.Instance(1); i <= min(g.Prefix, max(commit, l.Last)); i++ {
-		if held, ok := l.held(i, commit); ok && held != g.Slots[i].Digest {
-			return true
-		}
-	}
-	return false
-}
-
 // held returns the digest of the value that a node with the given commit index has at instance i.
 func (l *Ledger) held(i, commit core.Instance) (digest uint64, ok bool) {
 	entries := l.At(i)
@@ -79,16 +68,53 @@ func (l *Ledger) held(i, commit core.Instance) (digest uint64, ok bool) {
 	}
 }
 
-// CheckSetAside implements the true-conflict check for a node that sets its files aside because of
-// another branch. conflict is true if the files differ from a branch whose master has served
-// since, and reported is true if the node records that acknowledged writes may be lost.
-func CheckSetAside(seat core.Seat, conflict, reported bool) *Violation {
+// CheckStopped implements the part of the one-history check that applies to a voter that has just handled a
+// message of a member, which proves that their branches differ.
+func CheckStopped(env *core.Envelope, stopped bool) *Violation {
+	if !stopped {
+		return Violated("one-history", "n%d kept running after %s from n%d had proved that their histories conflict",
+			env.To, Describe(env.Msg), env.From)
+	}
+	return nil
+}
+
+// CheckStranded implements the part of the one-history check that applies to a member that a conflict has stopped,
+// while the cluster that it can reach keeps its master. removals is true if that cluster has ever removed a node.
+func CheckStranded(seat core.Seat, removals bool) *Violation {
+	if !removals {
+		return Violated("one-history", "a conflict has stopped n%d, but its cluster keeps serving", seat)
+	}
+	return nil
+}
+
+// CheckStop implements the true-conflict check for a node whose log records that it has stopped. A conflict
+// requires that a majority was rolled back, and any other stop requires that the cluster was recovered.
+func (l *Ledger) CheckStop(recovered bool) *Violation {
 	switch {
-	case !conflict:
-		return Violated("true-conflict", "n%d set its files aside, although they do not conflict with the chosen values of any serving master", seat)
-	case !reported:
-		return Violated("true-conflict", "n%d abandoned its history without recording that acknowledged writes may be lost", seat)
+	case l.Conflict && !l.log.HasStaleVotes():
+		return Violated("true-conflict", "n%d stopped because of a conflict, but no majority was rolled back", l.seat)
+	case l.Obsolete && !l.Conflict && !recovered:
+		return Violated("true-conflict", "n%d stopped because its cluster was replaced, but nobody has recovered it", l.seat)
 	default:
 		return nil
 	}
+}
+
+// CheckSetAside implements the true-conflict check for a node that sets its files aside. replaced is true if the
+// node has learned that an operator has recovered its cluster.
+func CheckSetAside(seat core.Seat, replaced bool) *Violation {
+	if !replaced {
+		return Violated("true-conflict", "n%d set its files aside, although no operator has chosen another history", seat)
+	}
+	return nil
+}
+
+// CheckFounded implements the part of the one-history check that applies to the first election of the recovered
+// cluster g. joined is the number of its former voters, apart from the survivor, that have stored g.
+func CheckFounded(g *core.Genesis, joined int) *Violation {
+	if 2*(joined+1) <= len(g.Returning)+1 {
+		return Violated("one-history", "%s campaigns in a recovered cluster that only %d of the former voters %v have joined",
+			g.Voters[0].Name, joined, g.Returning)
+	}
+	return nil
 }

@@ -30,7 +30,8 @@ type Ledger struct {
 	Damaged     bool  // whether the disk is corrupt and has not been repaired yet
 	EverDamaged bool  // whether the disk was ever corrupt, or was rolled back while the other disks were not
 	RolledBack  bool  // whether the disk was replaced by an older image
-	Obsolete    bool  // whether the log records that its cluster was replaced by a recovered one
+	Obsolete    bool  // whether the log records that its cluster was replaced, or has two branches
+	Conflict    bool  // whether it records the latter
 	granted     grant // lease grant with the highest ballot that the node has sent
 	// relearned holds the chosen entries that the log received after it was corrupted. They may
 	// have any ballot, because a node with a corrupt log does not vote.
@@ -174,8 +175,9 @@ func (l *Ledger) addRecord(r *core.Record, before, after core.Ballot, g *ChosenL
 			return Violated("exact-recovery", "n%d logged a record of unknown kind %d", l.seat, r.Kind)
 		}
 		voided, voids := voidedID(r)
-		l.Obsolete = l.Obsolete || voided == obsoleteID
-		expected := voids && l.RolledBack || voided == obsoleteID
+		l.Obsolete = l.Obsolete || voided >= replacedID
+		l.Conflict = l.Conflict || voided > replacedID
+		expected := voids && l.RolledBack || voided >= replacedID
 		if !expected && !g.Exceptions.Waive(exception.LostRecords, l.EverDamaged) {
 			return Violated("exact-recovery", "n%d marked its log as corrupt, but no corruption was injected", l.seat)
 		}

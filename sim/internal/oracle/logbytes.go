@@ -131,8 +131,9 @@ func HeaderFirst(written []Batch) []Batch {
 	return written
 }
 
-// obsoleteID is the member ID that a node voids when it learns that its cluster was replaced.
-const obsoleteID = 1<<32 - 2
+// replacedID is the member ID that a node voids when it learns that its cluster was replaced. The next ID marks
+// a conflict.
+const replacedID = 1<<32 - 2
 
 // voidedID returns the member ID that r voids, if r is the stored form of a core.RecordForgotten.
 func voidedID(r *core.Record) (id uint64, ok bool) {

@@ -346,4 +346,6 @@ var phrases = []phrase{
 		text: "the recovery from " + theDisaster + " skips {C}", choice: cluster.DisasterWords},
 	{kind: choice.DecideDisasterPart, fixed: choice.Identity{A: uint8(cluster.PartCrash)},
 		text: "a power loss interrupts the recovery from " + theDisaster + " before disk operation number {C}"},
+	{kind: choice.DecideDisasterPart, fixed: choice.Identity{A: uint8(cluster.PartWait)},
+		text: "after the recovery from " + theDisaster + ", the survivor {C}", choice: cluster.DisasterWords},
 }

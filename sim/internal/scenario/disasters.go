@@ -19,17 +19,21 @@ func disasterScenarios() []Scenario {
 		o.Retain = 0
 	}
 	return []Scenario{
-		{Name: "abandoned-longer", About: "a rolled-back majority accepts updates: the third node returns with a longer history, sets it aside and reports the loss",
+		{Name: "abandoned-longer", About: "a rolled-back majority accepts updates: the third node returns with a longer history, all nodes stop, and the operator keeps that history",
 			Bug: "histories-not-compared", script: abandonBranch(60, 10)},
-		{Name: "abandoned-shorter", About: "like abandoned-longer, but the abandoned history is the shorter one",
+		{Name: "abandoned-shorter", About: "like abandoned-longer, but the history that the operator keeps is the shorter one",
 			Bug: "histories-not-compared", script: abandonBranch(10, 60)},
 		{Name: "abandoned-collapsed", About: "like abandoned-longer, after both histories have removed the entries at which they differ",
 			Bug: "histories-not-compared", script: abandonBranch(120, 60), opts: collapsed},
-		{Name: "abandoned-member", About: "a node that joined in the abandoned history finds the winning master, although that history has removed it", script: runAbandonedMember,
+		{Name: "abandoned-member", About: "a node that joined in the abandoned history stops when it finds the other master, although its own history has removed that master", script: runAbandonedMember,
 			opts: spares(1)},
 		{Name: "merely-ahead", About: "a rolled-back majority learns the lost updates from the third node, and no files are set aside", script: runMerelyAhead},
+		{Name: "outrun", About: "like merely-ahead, but the rolled-back nodes reach each other, and no rejection of the third node arrives in time",
+			Bug: "campaigns-behind", script: runOutrun},
 		{Name: "rollback-detected", About: "the former master reveals the rollback of both other disks: a recovery from its files loses nothing", script: runRollbackDetected},
 		{Name: "recover", About: "two of three disks are replaced, three times: the running empty nodes join the recovered cluster, which has every update", script: runRecover},
+		{Name: "recover-alone", About: "a recovered node waits while the other voters are down, and serves once the operator says that they are gone",
+			Bug: "founds-alone", script: runRecoverAlone},
 		{Name: "recover-from", About: "a survivor that is behind is recovered with a copy of another node's files, and no update is lost", script: runRecoverFrom},
 		{Name: "recover-interrupted", About: "a power loss interrupts a recovery at each of its disk operations in turn, and no update is lost", script: runRecoverInterrupted,
 			opts: func(o *config.Options) { o.Nodes = 1 }},
@@ -69,6 +73,7 @@ func hasIncident(s *stage.Stage, n *cluster.Node, kind replica.IncidentKind) boo
 
 // abandonBranch returns a script in which a rollback of two nodes loses the first number of
 // updates. These nodes then accept the second number of updates before the third node returns.
+// The operator keeps the history of the third node.
 func abandonBranch(lost, kept int) func(*stage.Stage) string {
 	return func(s *stage.Stage) string {
 		m := s.Boot()
@@ -82,13 +87,20 @@ func abandonBranch(lost, kept int) func(*stage.Stage) string {
 		for _, n := range s.Others(third) {
 			s.StartNode(n)
 		}
-		wr := writeAll(s, kept)
+		writeAll(s, kept)
 		s.StartNode(third)
-		metrics := verifyConverged(s, wr)
-		if s.OK() && (third.SetAsides != 1 || !hasIncident(s, third, replica.IncidentWritesLost) || len(abandoned.Lost(third)) < lost) {
-			s.Failf("%s has set its files aside %d times, reports %v, and lacks %d abandoned updates", third.Name(), third.SetAsides, s.Status(third).Incidents, len(abandoned.Lost(third)))
+		for _, n := range s.Nodes {
+			s.Until(n.Name()+" stops", 10, func() bool { return n.Ledger.Obsolete })
 		}
-		return metrics
+		for _, n := range s.Nodes {
+			s.Restart(n)
+		}
+		s.Wait(30)
+		if !s.OK() {
+			return ""
+		}
+		s.Recover(third, cluster.Recovery{})
+		return verifyConverged(s, abandoned)
 	}
 }
 
@@ -137,6 +149,48 @@ func runMerelyAhead(s *stage.Stage) string {
 		s.Failf("there are %d histories, or a node has set its files aside", len(s.Truths))
 	}
 	return metrics
+}
+
+// runOutrun drops the responses that would stop a campaign. Only the responses to the probes of the starting
+// nodes show them that they are behind.
+func runOutrun(s *stage.Stage) string {
+	m := s.Boot()
+	if m == nil {
+		return ""
+	}
+	writeAll(s, 5)
+	third := s.Others(m)[0]
+	wr := loseUpdates(s, 20, s.Others(third)...)
+	s.Net.Drop = func(from, _ core.Seat, m core.Message) bool {
+		return from == third.Seat && m.Kind() != core.KindIdentity && m.Kind() != core.KindEntries
+	}
+	s.StartAll()
+	s.Master(50)
+	s.Net.Drop = nil
+	metrics := verifyConverged(s, wr)
+	if s.OK() && len(s.Truths) != 1 {
+		s.Failf("there are %d histories", len(s.Truths))
+	}
+	return metrics
+}
+
+func runRecoverAlone(s *stage.Stage) string {
+	survivor := s.Boot()
+	if survivor == nil {
+		return ""
+	}
+	wr := writeAll(s, 5)
+	for _, n := range s.Others(survivor) {
+		s.WipeDisk(n)
+	}
+	s.Recover(survivor, cluster.Recovery{})
+	s.Wait(50)
+	if wait := s.Status(survivor).Wait; s.OK() && (wait.Reason != replica.WaitVoters || wait.Count != 1) {
+		s.Failf("the survivor reports %+v", wait)
+	}
+	s.ServeAlone(survivor)
+	wr.Acked = append(wr.Acked, writeAll(s, 5).Acked...)
+	return verifyConverged(s, wr)
 }
 
 // runRollbackDetected relies on the operator of the liveness phase, who recovers a cluster whose
@@ -220,7 +274,7 @@ func runOldMajority(s *stage.Stage) string {
 	writeAll(s, 5)
 	survivor := s.Others(m)[0]
 	cut := s.CutOff(survivor)
-	s.Recover(survivor, cluster.Recovery{})
+	s.Recover(survivor, cluster.Recovery{Alone: true})
 	wr := writeAll(s, 5)
 	unmerged := s.Write(m, nil)
 	s.Until("an update of the old majority", 10, func() bool { return unmerged.Outcome == cluster.Success })
