@@ -1,7 +1,6 @@
 package core
 
 import (
-	"math"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -94,7 +93,7 @@ func TestAddress_ANewMasterDoesNotRestoreAnOldAddress(t *testing.T) {
 func TestRejoin_NeverAssignsAVoidMemberID(t *testing.T) {
 	c := bootstrapped(t, "a b c")
 	h := c.followers()[0]
-	h.node.acceptor.voidID = math.MaxUint32
+	h.node.acceptor.voidID = 1000
 	c.run(6 * testLease)
 	require.Zero(t, c.elect().node.members.Epoch)
 	require.Equal(t, ObstacleForeignLog, c.elect().node.Joining()[h.name()].Kind)

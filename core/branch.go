@@ -28,8 +28,8 @@ import "bytes"
 // member that it reaches (see succession.go). All of them keep their files until an operator recovers the
 // cluster from one branch. A peer that is merely ahead has no conflict and is learned from.
 //
-// A conflict cannot arise without a rollback (spec: T_NoFalseConflict). A rollback of all disks leaves no
-// evidence and cannot be detected.
+// A conflict cannot arise without a rollback (T_NoFalseConflict in TLogProof). A rollback of all disks leaves
+// no evidence and cannot be detected. TLogHistories models the rules of this file.
 
 // Only release 0.3.0 sends these two messages. It let the branch with a serving master win, so it keeps its
 // files as long as it gets no response.

@@ -117,7 +117,16 @@ func rolledBack(t *testing.T, lost int) *cluster {
 
 func (c *cluster) connectAll() { c.cut = func(Seat, Seat, Message) bool { return false } }
 
-func TestBranch_TheServingMajorityWinsWhateverItsLength(t *testing.T) {
+func (c *cluster) stopped() (names []string) {
+	for _, h := range c.hosts {
+		if !h.down && h.node.StoppedByConflict() {
+			names = append(names, h.name())
+		}
+	}
+	return names
+}
+
+func TestBranch_AConflictStopsEveryNodeWhicheverBranchIsLonger(t *testing.T) {
 	for _, lost := range []int{1, 5, 3 * keptSums} {
 		for _, written := range []int{0, 5, 3 * keptSums} {
 			c := rolledBack(t, lost)
@@ -125,27 +134,110 @@ func TestBranch_TheServingMajorityWinsWhateverItsLength(t *testing.T) {
 			c.write(c.elect(), "new", written)
 			old := c.hosts[2].node
 			commit := old.Commit()
-			c.connectAll()
-			c.until("the abandoned history is superseded", 10*time.Second, func() bool { return old.Superseded() != nil })
-			require.Equal(t, &Conflict{Master: c.master().name(), From: commit - Instance(lost) + 1, Through: commit}, old.Superseded())
+			c.cut = func(from, to Seat, _ Message) bool { return from+to == 3 } // n1 depends on the notice of n0
+			c.until("all nodes stop", testLease, func() bool { return len(c.stopped()) == 3 })
 			require.Equal(t, commit, old.Commit())
-			require.Equal(t, []string{"n2"}, c.master().node.ConflictingPeers())
-			for _, h := range c.hosts[:2] {
-				require.Nil(t, h.node.Superseded())
-				require.Equal(t, VoteCounts, h.node.Vote(), "acknowledgements from the abandoned history do not count")
+			require.Equal(t, []string{"n0"}, old.ConflictingPeers())
+			require.Empty(t, c.hosts[1].node.ConflictingPeers())
+
+			c.run(testLease)
+			c.cut = func(from, to Seat, _ Message) bool { return from == 2 || to == 2 }
+			for k := range c.hosts {
+				c.chosen = map[Instance]string{}
+				c.restart(k)
 			}
-			c.write(c.elect(), "later", 1)
+			c.run(5 * testLease)
+			require.Len(t, c.stopped(), 3, "the stop is durable")
+			require.Nil(t, c.master())
 		}
 	}
 }
 
-func TestBranch_ANodeYieldsToABranchThatHasRemovedIt(t *testing.T) {
-	c := rolledBack(t, 5)
-	c.run(5 * time.Second)
-	c.must(MemberOpRemove, "n2", "")
-	old := c.hosts[2].node
-	c.connectAll()
-	c.until("the abandoned history is superseded", 10*time.Second, func() bool { return old.Superseded() != nil })
+// The stale branch consists of a voter that was rolled back and a voter that was replaced.
+func TestBranch_TheRollbackOfOneDiskDoesNotMakeTheCorrectBranchYield(t *testing.T) {
+	c := bootstrapped(t, "a b c")
+	a, replaced := c.hosts[0], c.hosts[2]
+	rollBack := c.image(c.hosts[1])
+	shared := maps.Clone(c.chosen)
+	replaced.down = true
+	d := c.boot("d", "a b d")
+	c.must(MemberOpReplace, "d", "c")
+	c.update()
+	c.run(testLease)
+	c.stopAll()
+	c.chosen = shared
+	rollBack()
+	c.start(replaced)
+	c.update()
+	c.chosen = map[Instance]string{}
+	c.start(a)
+	c.start(d)
+	c.run(3 * testLease)
+	require.Equal(t, []string{"a", "b", "c", "d"}, c.stopped())
+}
+
+// twoMajorities returns a cluster in which d and e have replaced a and b. These two have then started from old
+// images, and have a master of their own. The nodes c, d and e are down.
+func twoMajorities(t *testing.T) *cluster {
+	c := bootstrapped(t, "a b c")
+	rollBack := []func(){c.image(c.hosts[0]), c.image(c.hosts[1])}
+	shared := maps.Clone(c.chosen)
+	for _, change := range [][2]string{{"d", "a"}, {"e", "b"}} {
+		c.boot(change[0], "c d e")
+		c.must(MemberOpReplace, change[0], change[1])
+	}
+	c.update()
+	c.run(testLease)
+	c.stopAll()
+	current := c.chosen
+	c.chosen = shared
+	for _, f := range rollBack {
+		f()
+	}
+	c.update()
+	c.run(testLease)
+	c.chosen = current
+	return c
+}
+
+func TestBranch_RemovedNodesStopOnlyThemselves(t *testing.T) {
+	c := twoMajorities(t)
+	for range 2 {
+		for _, h := range c.hosts[2:] {
+			c.start(h)
+			c.run(2 * testLease)
+		}
+		require.Equal(t, []string{"a", "b"}, c.stopped())
+		c.update()
+	}
+	// The genesis lists a and b as voters, and an empty node has nothing else.
+	c.hosts[2].cfg.Seats = seatsOf("c d e")
+	c.hosts[2].cfg.Self = 0
+	c.newDisk(c.hosts[2])
+	c.votesAs(c.hosts[2], 6)
+	require.Equal(t, []string{"a", "b"}, c.stopped())
+}
+
+func TestBranch_AMemberThatHasMissedARemovalDoesNotStopTheCluster(t *testing.T) {
+	c := bootstrapped(t, "a b c d e")
+	f := c.followers()
+	f[0].down = true
+	c.must(MemberOpRemove, f[1].name(), "")
+	notify := func(from, to *host) {
+		env := from.node.Address(to.cfg.Self, &Obsolete{HasExtraUpdates: true})
+		env.ToInc = to.cfg.Incarnation
+		c.deliver(to, env)
+	}
+	c.start(f[0])
+	notify(f[1], f[0])
+	c.run(3 * testLease)
+	require.Equal(t, []string{f[0].name()}, c.stopped())
+	c.update()
+
+	c.run(testLease)
+	notify(f[2], f[3])
+	c.run(testLease)
+	require.Nil(t, c.master(), "a member that knows of the removal is believed")
 }
 
 func TestBranch_ANodeLearnsFromAPeerThatIsMerelyAhead(t *testing.T) {
@@ -156,24 +248,7 @@ func TestBranch_ANodeLearnsFromAPeerThatIsMerelyAhead(t *testing.T) {
 	commit := c.hosts[2].node.Commit()
 	require.Greater(t, commit, c.hosts[0].node.Last())
 	c.until("all nodes hold the lost updates", time.Minute, c.settled(commit+1))
-	for _, h := range c.hosts {
-		require.Nil(t, h.node.Superseded())
-		require.Empty(t, h.node.ConflictingPeers())
-	}
-}
-
-func TestBranch_NoNodeYieldsWithoutAServingMaster(t *testing.T) {
-	c := rolledBack(t, 5)
-	c.run(5 * time.Second)
-	c.write(c.elect(), "new", 1)
-	c.crash(1)
-	c.run(5 * time.Second)
-	c.connectAll()
-	c.run(time.Minute)
-	require.Nil(t, c.master())
-	require.Nil(t, c.hosts[0].node.Superseded())
-	require.Nil(t, c.hosts[2].node.Superseded())
-	require.Equal(t, []string{"n0"}, c.hosts[2].node.ConflictingPeers())
+	require.Empty(t, c.stopped())
 }
 
 // withBranch returns an envelope from a peer whose chosen entries h summarizes.
@@ -183,7 +258,18 @@ func (s *solo) withBranch(from Seat, h Branch, m Message) Envelope {
 	return env
 }
 
-func TestBranch_AConflictingMessageHasNoEffect(t *testing.T) {
+// stoppedBy checks that the message stops the node, and has no other effect.
+func (s *solo) stoppedBy(env Envelope) {
+	promised, commit, last := s.n.Promised(), s.n.Commit(), s.n.Last()
+	s.step(Deliver{env})
+	require.True(s.t, s.n.StoppedByConflict())
+	require.Equal(s.t, []Record{{Kind: RecordForgotten, Instance: last, Ballot: Ballot{Member: conflictID}}}, s.eff.Append)
+	require.Equal(s.t, promised, s.n.Promised())
+	require.Equal(s.t, commit, s.n.Commit())
+	require.Empty(s.t, s.eff.SendAfterSync)
+}
+
+func TestBranch_AConflictingMessageOnlyStopsTheNode(t *testing.T) {
 	own := Restored{HardState: HardState{Promised: b1, Commit: 2}, Setting: EncodeSetting(nil, Setting{}.withBarrier(1, 7, 0).WithVersion(2, Version)), Committed: val("x")}
 	for _, theirs := range []Branch{
 		branchOf([]uint32{8, 0}),
@@ -202,8 +288,7 @@ func TestBranch_AConflictingMessageHasNoEffect(t *testing.T) {
 			&Identity{Genesis: soloGenesis(), Acked: Acknowledged{b2, 9}},
 		} {
 			s := newSolo(t, own)
-			s.unmoved(RefusedConflict, s.withBranch(1, theirs, m))
-			require.Empty(t, s.eff.Append)
+			s.stoppedBy(s.withBranch(1, theirs, m))
 			require.Empty(t, s.eff.Feed)
 			require.Empty(t, s.eff.Install)
 			require.Empty(t, s.eff.Relay)
@@ -211,40 +296,32 @@ func TestBranch_AConflictingMessageHasNoEffect(t *testing.T) {
 	}
 }
 
-func TestBranch_AReportedConflictStopsMessagesThatDoNotProveIt(t *testing.T) {
-	heartbeat := &Heartbeat{B: b2, Round: 1, Period: testLease, Commit: 9}
-	s := newSolo(t, Restored{HardState: HardState{Promised: b1, Commit: 2}})
-	ask := sent[*Compare](s.hear(2, &Compare{Conflict: true}).Send)
-	s.unmoved(RefusedConflict, s.from(2, heartbeat))
-	s.hear(2, &CompareReply{ProcessID: ask.ProcessID, SentAt: ask.SentAt, ConflictFrom: 2})
-	s.unmoved(RefusedConflict, s.from(2, heartbeat))
-	s.unmoved(RefusedConflict, s.from(2, &SnapshotOffer{Instance: 9, Commit: 9}))
-	require.NotEmpty(t, s.hear(2, &Fetch{From: 1, Through: 2}).Feed, "the peer may need the entries as proof")
-
-	s.hear(2, &CompareReply{ProcessID: ask.ProcessID, SentAt: ask.SentAt})
-	s.hear(2, heartbeat)
-	require.Equal(t, Seat(2), s.n.Master(), "the peer has withdrawn its report")
+func TestBranch_AConflictingMessageForAnotherDiskStopsOnlyItsSender(t *testing.T) {
+	s := newSolo(t, Restored{HardState: HardState{Commit: 1}, Setting: EncodeSetting(nil, Setting{}.withBarrier(1, 7, 0))})
+	env := s.withBranch(1, branchOf([]uint32{8}), &Probe{})
+	env.ToInc = Incarnation{}
+	s.step(Deliver{env})
+	require.False(t, s.n.Obsolete())
+	_, conflict := s.eff.SendAfterSync[0].Branch.Conflict(env.Branch)
+	require.True(t, conflict)
 }
 
-func TestBranch_ANodeGrantsNoLeaseToAPeerThatContradictsItsUncommittedEntry(t *testing.T) {
-	heartbeat := &Heartbeat{B: Ballot{Round: 9, Member: 3}, Round: 1, Period: testLease, Commit: 1}
-	s := newSolo(t, Restored{HardState: HardState{Promised: b2}, Entries: []Entry{{1, b2, val("own")}}})
-	ask := sent[*Compare](s.hear(2, &Entries{Commit: 1, Entries: []Entry{{1, b1, val("other")}}}).Send)
-	s.unmoved(RefusedConflict, s.from(2, heartbeat))
-	s.hear(2, &CompareReply{ProcessID: ask.ProcessID, SentAt: ask.SentAt})
-	s.unmoved(RefusedConflict, s.from(2, heartbeat))
-	s.hear(1, &Accept{B: Ballot{Round: 7, Member: 2}, First: 1, From: 1, Values: []Value{val("own")}})
-	s.unmoved(RefusedConflict, s.from(2, heartbeat))
+func TestBranch_TheMessagesAndTheMarkOfRelease030AreUnderstood(t *testing.T) {
+	s := newSolo(t, Restored{})
+	for _, m := range []Message{&Compare{}, &CompareReply{Serving: true, ConflictFrom: 1}} {
+		require.Nil(t, sent[*CompareReply](s.hear(1, m).Send), "a response could make the sender give up its files")
+		require.False(t, s.n.Obsolete())
+	}
+	s.stoppedBy(s.from(1, &Compare{Conflict: true}))
 
-	s.hear(1, &Accept{B: Ballot{Round: 8, Member: 2}, First: 1, From: 1, Values: []Value{val("other")}})
-	s.hear(2, heartbeat)
-	require.Equal(t, Seat(2), s.n.Master(), "the value has been replaced")
+	forked := newSolo(t, Restored{Forgotten: true, ForgottenID: 1<<32 - 1})
+	require.True(t, forked.n.Notice().ReportsConflict())
 }
 
 func TestBranch_EntriesOfAReusedBallotAreNeitherCommittedNorAcknowledged(t *testing.T) {
 	held := Restored{HardState: HardState{Promised: b2}, Entries: []Entry{{1, b2, BarrierValue(b2, 7)}, {2, b2, val("old")}}}
 	s := newSolo(t, held)
-	s.unmoved(RefusedConflict, s.withBranch(1, branchOf([]uint32{8, 0, 0}), &Heartbeat{B: b2, Round: 1, Period: testLease, Commit: 3}))
+	s.stoppedBy(s.withBranch(1, branchOf([]uint32{8, 0, 0}), &Heartbeat{B: b2, Round: 1, Period: testLease, Commit: 3}))
 	s = newSolo(t, held)
 	s.unmoved("second value in one ballot", s.from(1, &Accept{B: b2, First: 1, From: 1, Values: []Value{BarrierValue(b2, 8)}}))
 }
@@ -276,47 +353,21 @@ func TestBranch_MastersOfTwoBranchesProposeDifferentFreezePoints(t *testing.T) {
 	require.NotEqual(t, proposed[0], proposed[1])
 }
 
-func TestBranch_OnlyAFreshResponseOfAServingMasterSupersedes(t *testing.T) {
-	own := Restored{HardState: HardState{Promised: b1, Commit: 1}, Setting: EncodeSetting(nil, Setting{}.withBarrier(1, 7, 0))}
-	theirs := branchOf([]uint32{8})
-	for name, c := range map[string]struct {
-		change     func(*solo, *CompareReply)
-		superseded bool
-	}{
-		"fresh":                   {func(*solo, *CompareReply) {}, true},
-		"not serving":             {func(_ *solo, m *CompareReply) { m.Serving = false }, false},
-		"earlier process":         {func(_ *solo, m *CompareReply) { m.ProcessID++ }, false},
-		"within the last lease":   {func(_ *solo, m *CompareReply) { m.SentAt -= Time(testLease / 2) }, false},
-		"delayed":                 {func(s *solo, _ *CompareReply) { s.wait(testLease) }, false},
-		"follows its own history": {func(s *solo, _ *CompareReply) { s.hear(2, &Heartbeat{B: b2, Round: 1, Period: testLease}) }, false},
-	} {
-		s := newSolo(t, own)
-		s.step(Deliver{s.withBranch(1, theirs, &Probe{})})
-		s.wait(testLease)
-		ask := sent[*Compare](s.step(Deliver{s.withBranch(1, theirs, &Probe{})}).Send)
-		reply := &CompareReply{ProcessID: ask.ProcessID, SentAt: ask.SentAt, Serving: true}
-		c.change(s, reply)
-		s.step(Deliver{s.withBranch(1, theirs, reply)})
-		require.Equal(t, c.superseded, s.n.Superseded() != nil, name)
-	}
-}
-
-func TestBranch_AMismatchInTheLogIsReportedToThePeer(t *testing.T) {
+func TestBranch_AMismatchInTheLogStopsTheNode(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Commit: 9}})
 	theirs := Branch{Commit: 2, Sum: 5}
 	feed := s.step(Deliver{s.withBranch(1, theirs, &Fetch{From: 3, Through: 9})}).Feed[0]
 	require.Equal(t, theirs.Sum, feed.Previous)
-	require.NotNil(t, sent[*Compare](s.step(Mismatch{feed}).Send))
-	reply := sent[*CompareReply](s.step(Deliver{s.withBranch(1, theirs, &Compare{})}).Send)
-	require.Equal(t, Instance(2), reply.ConflictFrom)
-	s.unmoved(RefusedConflict, s.withBranch(1, theirs, &SnapshotFetch{Begin: true}))
+	s.step(Mismatch{feed})
+	require.Equal(t, []string{"n1"}, s.n.ConflictingPeers())
+	require.True(t, sent[*Obsolete](s.hear(1, &SnapshotFetch{Begin: true}).Send).ReportsConflict())
 }
 
-func TestBranch_AMasterDoesNotStepDownForAConflictingPeerThatIsAhead(t *testing.T) {
-	s := newSolo(t, Restored{}).lead()
-	s.synced()
-	s.hear(2, &Entries{Commit: 9, Entries: []Entry{{1, Ballot{0, 3}, val("other branch")}}})
-	require.Len(t, s.n.ConflictingPeers(), 1)
-	s.hear(2, &Chosen{B: s.n.Ballot(), Commit: 9})
-	require.Equal(t, RoleMaster, s.n.Role())
+func TestDecodeBranch_MalformedInputConflictsWithNoBranch(t *testing.T) {
+	br := branchOf([]uint32{7, 0, 8})
+	encoded := EncodeBranch(br)
+	require.Equal(t, br, DecodeBranch(encoded))
+	for k := range encoded {
+		require.Zero(t, DecodeBranch(encoded[:k]))
+	}
 }

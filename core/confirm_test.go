@@ -2,7 +2,6 @@ package core
 
 import (
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -39,15 +38,4 @@ func TestConfirm_ALearnerConfirmsNothing(t *testing.T) {
 	s := newSoloLearner(t)
 	s.n.acceptor.promised = b1
 	require.Zero(t, s.n.CountedPromise())
-}
-
-func TestBranch_AMasterClaimsOnlyALeaseThatItRenewedDuringTheConflict(t *testing.T) {
-	s := soloAt(t).leads()
-	serving := func() bool { return sent[*CompareReply](s.hear(2, &Compare{}).Send).Serving }
-	require.False(t, serving())
-	s.now = s.now.Add(time.Millisecond)
-	require.False(t, serving(), "the clock may have stood still since the last renewal")
-	s.wait(testLease / 2)
-	s.replies(1)
-	require.True(t, serving())
 }

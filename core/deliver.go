@@ -257,10 +257,14 @@ func (n *Node) onMemberMessage(env *Envelope) {
 	from := env.From
 	switch m := env.Msg.(type) {
 	case *PreVote:
-		n.onPreVote(from, m)
+		if !n.delaysCampaign(m.From) {
+			n.onPreVote(from, m)
+		}
 	case *Prepare:
 		n.noteProposer(m.B)
-		n.onPrepare(from, m)
+		if !n.delaysCampaign(m.From) {
+			n.onPrepare(from, m)
+		}
 	case *Accept:
 		n.noteProposer(m.B)
 		n.onAccept(from, m)

@@ -152,7 +152,7 @@ func (n *Node) tickFollower() {
 	case n.awaitsVoters():
 		n.contactFormerMembers()
 		n.campaignAfter(n.now, n.cfg.LeasePeriod/5)
-	case n.mayCampaign() && n.now >= n.catchUp.until:
+	case n.mayCampaign() && !n.delaysCampaign(n.learner.commit+1):
 		n.startPreVote()
 	case n.votesWithoutCampaigning():
 		n.poll()

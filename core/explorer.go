@@ -274,6 +274,7 @@ func (n *Node) codeIdentity(c *coder) {
 	word(c, &n.start.until)
 	word(c, &n.start.replies)
 	c.instance(&n.catchUp.through)
+	word(c, &n.catchUp.from)
 	word(c, &n.catchUp.until)
 	n.identity.electionQuorum = Majority(n.identity.voters)
 }

@@ -77,10 +77,10 @@ func TestPromise_WithHolesDoesNotElect(t *testing.T) {
 }
 
 // By P2c, a different value cannot be chosen in a ballot below that of this node's entry. The node
-// keeps its entry and commits nothing.
+// keeps its entry, commits nothing, and stops.
 func TestEntries_AnImpossibleChosenValueIsRefused(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b2}, Entries: []Entry{{1, b2, val("mine")}}})
-	s.unmoved(RefusedConflict, s.from(1,
+	s.stoppedBy(s.from(1,
 		&Entries{Commit: 2, Entries: []Entry{{1, b1, val("theirs")}, {2, b1, val("next")}}}))
 	require.Zero(t, s.n.Commit())
 }

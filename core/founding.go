@@ -3,7 +3,7 @@ package core
 import "slices"
 
 // This file takes a recovered, restored or cloned cluster from its first voter, the survivor, to all the
-// voters that it was created for (spec: TLogHistories).
+// voters that it was created for (spec: TLogFounding).
 //
 // An operator can create several clusters from the same data, for example by restoring one backup on every
 // machine. Each has a single voter, so all of them could accept updates at once. The survivor therefore

@@ -232,27 +232,23 @@ func TestFirstBoot_IsRefusedIfTheStoreOrTheFileNamesACluster(t *testing.T) {
 	}
 }
 
-func TestRejoin_IsRefusedForAnImageOfTheOnlyVoter(t *testing.T) {
+// The image elects itself at once, so it has a branch of its own when it meets the other voters.
+func TestRejoin_AnImageOfTheOnlyVoterStopsTheCluster(t *testing.T) {
 	c := bootstrapped(t, "a")
 	a := c.hosts[0]
 	rollBack := c.image(a)
+	shared := maps.Clone(c.chosen)
 	for _, name := range []string{"b", "c"} {
 		c.boot(name, "a b c")
 		c.must(MemberOpAdd, name, "")
 	}
 	a.down = true
-	m := c.elect()
+	c.run(3 * testLease)
+	c.elect()
+	c.chosen = shared
 	rollBack()
-	c.step(m, Freeze{})
-	c.run(5 * testLease)
-	c.start(a)
-	c.run(5 * testLease)
-	require.True(t, a.node.Forked())
-	require.Zero(t, a.node.members.Epoch)
-	c.newDisk(a)
-	a.cfg.Seats = seatsOf("a b c")
-	c.start(a)
-	c.votesAs(a, 4)
+	c.run(3 * testLease)
+	require.Equal(t, []string{"a", "b", "c"}, c.stopped())
 }
 
 func TestRejoin_IsRefusedForANodeThatCouldNotVoteAtOnce(t *testing.T) {

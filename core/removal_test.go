@@ -82,7 +82,6 @@ func requireIgnored(t *testing.T, h, gone *host) {
 	messages := append(samples(), &Fetch{From: 1, Through: 1}, &Release{high}, &TimeoutNow{high, 1000}, &Release{})
 	state := func() []byte {
 		n.learner.peers[seat].removalDueAt = 0
-		n.learner.peers[seat].compares = compareSeries{}
 		return n.AppendTimers(n.AppendState(nil))
 	}
 	n.Step(n.now, Tick{})
@@ -97,8 +96,7 @@ func requireIgnored(t *testing.T, h, gone *host) {
 			require.Empty(t, eff.Relay, "%T", msg)
 			require.True(t, bytes.Equal(before, state()), "%T of epoch %d changed %v", msg, epoch, n)
 			for _, sent := range slices.Concat(eff.Send, eff.SendAfterSync) {
-				compared := msg.Kind() == KindCompare && sent.Msg.Kind() == KindCompareReply
-				require.True(t, sent.Msg.Kind() == KindRemoval || compared, "%T caused %T", msg, sent.Msg)
+				require.Equal(t, KindRemoval, sent.Msg.Kind(), "%T caused %T", msg, sent.Msg)
 			}
 		}
 	}

@@ -21,24 +21,39 @@ type startWait struct {
 }
 
 // startCatchUp delays the campaigns of a voter that has started, until it has the entries that the responses to
-// its probes have reported as chosen (spec: TLogHistories).
+// its probes have reported as chosen (spec: TLogStartup). Meanwhile it also ignores any candidate that lacks them.
 //
 // A majority that was rolled back would otherwise race with the voter that still has the lost updates. If that
 // voter is distant, they elect a master before its Behind arrives, and choose other values for those instances.
+// A single rolled-back voter could do the same together with a voter that lags.
 //
 // The delay ends after one lease period without a new entry, because the peer may have failed since. It never
 // applies to a leadership transfer, for which the master has already checked that this node is up to date.
 type startCatchUp struct {
-	through Instance // highest commit index in the responses
-	until   Time     // end of the delay, or 0 if the commit index has reached through
+	through Instance // highest commit index in the responses, or 0 once this node has reached it
+	from    Seat     // sender of that response
+	until   Time     // end of the delay, or 0 if it has not begun
 }
 
-// noteStartCommit begins to catch up with the sender of a response to a starting voter.
+// noteStartCommit records the commit index in a response to a starting voter.
 func (n *Node) noteStartCommit(env *Envelope) {
 	if commit := env.Branch.Commit; n.Starting() && commit > max(n.learner.commit, n.catchUp.through) {
-		n.catchUp = startCatchUp{through: commit, until: n.now.Add(n.cfg.LeasePeriod)}
-		n.notePeerCommit(env.From, commit)
+		n.catchUp = startCatchUp{through: commit, from: env.From}
 	}
+}
+
+// delaysCampaign reports whether startCatchUp delays a campaign that begins at instance first. The node asks for
+// the entries only now, because a master would have sent them, or chosen the best source for a snapshot.
+func (n *Node) delaysCampaign(first Instance) bool {
+	c := &n.catchUp
+	if c.through == 0 || first > c.through {
+		return false
+	}
+	if c.until == 0 {
+		c.until = n.now.Add(n.cfg.LeasePeriod)
+		n.fetchNow(c.from, c.through)
+	}
+	return n.now < c.until
 }
 
 // extendCatchUp ends or extends the delay after the commit index has advanced. It does not renew an expired delay.

@@ -7,12 +7,16 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// recoverOn replaces the disk of h with that of a cluster recovered from it, and starts it. These
-// hosts have no snapshots, so the new log consists of no-ops, the old barriers and the first membership.
-func (c *cluster) recoverOn(h *host, clone bool) {
+// recoverOn replaces the disk of h with that of a cluster recovered from it, and starts it. r holds the
+// operator's options. These hosts have no snapshots, so the new log consists of no-ops, the old barriers and the first membership.
+func (c *cluster) recoverOn(h *host, r Recovery) {
 	h.cfg.Incarnation[15]++
-	r := Recovery{Genesis: h.durable.Genesis, Setting: h.durable.Setting, Through: h.node.Commit(), Start: h.node.Commit() + 1,
-		Cluster: h.cfg.Incarnation, Clone: clone, Survivor: Member{Name: h.name(), Incarnation: h.cfg.Incarnation}}
+	r.Genesis = h.durable.Genesis
+	r.Setting = h.durable.Setting
+	r.Through = h.node.Commit()
+	r.Start = r.Through + 1
+	r.Cluster = h.cfg.Incarnation
+	r.Survivor = Member{Name: h.name(), Incarnation: h.cfg.Incarnation}
 	r.Cluster[1] = 0xcc
 	g, setting, err := r.Found()
 	require.NoError(c.t, err)
@@ -78,7 +82,7 @@ func TestRecovery_FormerVotersWithEmptyDisksVoteAgain(t *testing.T) {
 	for _, list := range []string{"a b", "a b c d e", "a@east b@west c@north"} {
 		c := bootstrapped(t, list)
 		c.stopAll()
-		c.recoverOn(c.hosts[0], false)
+		c.recoverOn(c.hosts[0], Recovery{Alone: true})
 		c.update()
 		for _, h := range c.hosts[1:] {
 			c.newDisk(h)
@@ -93,7 +97,7 @@ func TestRecovery_FormerVotersWithEmptyDisksVoteAgain(t *testing.T) {
 func TestRecovery_AFormerVoterThatIsDownOrRemovedIsPassedOver(t *testing.T) {
 	c := bootstrapped(t, "a b c d")
 	c.stopAll()
-	c.recoverOn(c.hosts[0], false)
+	c.recoverOn(c.hosts[0], Recovery{Alone: true})
 	c.run(2 * testLease)
 	for _, op := range []MemberOp{MemberOpRemove, MemberOpAddLearner} {
 		c.step(c.elect(), ChangeMembers{RequestID: 1, Request: MemberRequest{Op: op, Node: Member{Name: "c"}}})
@@ -110,7 +114,7 @@ func TestRecovery_AFormerVoterThatIsDownOrRemovedIsPassedOver(t *testing.T) {
 func TestRecovery_OldMembersBecomeObsoleteDurablyAndNotifyTheirPeers(t *testing.T) {
 	c := bootstrapped(t, "a b c")
 	c.stopAll()
-	c.recoverOn(c.hosts[0], false)
+	c.recoverOn(c.hosts[0], Recovery{Alone: true})
 	c.start(c.hosts[1])
 	c.until("b is fenced", testLease/10, c.hosts[1].node.Obsolete)
 	c.run(testLease)
@@ -131,7 +135,7 @@ func TestRecovery_AServingOldMasterStopsAtOnce(t *testing.T) {
 	c := bootstrapped(t, "a b c")
 	old := c.elect()
 	survivor := c.followers()[0]
-	c.recoverOn(survivor, false)
+	c.recoverOn(survivor, Recovery{Alone: true})
 	c.until("the old master is fenced", testLease/5+10*c.latency, old.node.Obsolete)
 	require.Zero(t, old.node.LeaseEnd())
 	require.Equal(t, NoSeat, old.node.Master())
@@ -149,7 +153,7 @@ func TestRecovery_AnOldMajorityWaitsForASlowSurvivor(t *testing.T) {
 	c := bootstrapped(t, "a b c")
 	survivor := c.followers()[0]
 	c.stopAll()
-	c.recoverOn(survivor, false)
+	c.recoverOn(survivor, Recovery{Alone: true})
 	start := c.now
 	c.cut = func(from, to Seat, m Message) bool {
 		require.NotContains(t, []MessageKind{KindPreVoteGranted, KindPrepare, KindPromise, KindAccepted}, m.Kind())
@@ -164,54 +168,11 @@ func TestRecovery_AnOldMajorityWaitsForASlowSurvivor(t *testing.T) {
 	require.Same(t, survivor, c.master())
 }
 
-func TestStart_AVoterWaitsForEveryVoterOrOneLeasePeriod(t *testing.T) {
-	c := bootstrapped(t, "a b c d e")
-	f := c.followers()
-	f[0].cfg.AwaitVoters = true
-	c.start(f[0])
-	c.run(5 * c.latency)
-	require.False(t, f[0].node.Starting(), "an ordinary restart costs one round trip")
-
-	f[1].down = true
-	f[0].cfg.ProcessID++
-	c.start(f[0])
-	c.cut = func(from, _ Seat, m Message) bool {
-		votes := m.Kind() == KindAccepted || m.Kind() == KindHeartbeatReply
-		require.False(t, votes && c.hosts[from].node.Starting())
-		return false
-	}
-	stale := f[1].node.Address(f[0].cfg.Self, &Identity{ProcessID: f[0].cfg.ProcessID - 1})
-	stale.ToInc = f[0].cfg.Incarnation
-	c.step(f[0], Deliver{stale})
-	c.update()
-	c.run(testLease * 9 / 10)
-	require.Equal(t, []string{f[1].name()}, f[0].node.Unanswered(), "a response to the previous process does not count")
-	require.Equal(t, c.elect().cfg.Self, f[0].node.Master(), "clients can be redirected meanwhile")
-	c.run(testLease / 10)
-	require.False(t, f[0].node.Starting())
-}
-
-func TestRecovery_TwoSuccessorsStayApartAndBothReportIt(t *testing.T) {
-	c := bootstrapped(t, "a b")
-	c.stopAll()
-	a, b := c.hosts[0], c.hosts[1]
-	c.recoverOn(a, false)
-	c.run(testLease)
-	c.recoverOn(b, false)
-	c.run(3 * testLease)
-	require.Equal(t, []UnmergedNode{{"b", b.node.Cluster(), true}}, a.node.UnmergedNodes())
-	require.Equal(t, []UnmergedNode{{"a", a.node.Cluster(), true}}, b.node.UnmergedNodes())
-	for _, h := range c.hosts {
-		require.Greater(t, h.node.LeaseEnd(), c.now)
-		require.Len(t, h.node.Membership().Voters, 1)
-	}
-}
-
 func TestRecovery_ACloneMakesNoNodeObsoleteAndIsNotJoined(t *testing.T) {
 	c := bootstrapped(t, "a b c")
 	c.stopAll()
 	c.hosts[0].cfg.ClusterIncarnation = ""
-	c.recoverOn(c.hosts[0], true)
+	c.recoverOn(c.hosts[0], Recovery{Clone: true})
 	c.newDisk(c.hosts[2])
 	c.run(3 * testLease)
 	require.Equal(t, RoleBlank, c.hosts[2].node.Role())
@@ -259,7 +220,7 @@ func TestAncestor_ConflictsOnlyWithOtherChosenBarriers(t *testing.T) {
 func TestRecovery_AnEmptyNodeJoinsASurvivorThatItsFileDoesNotListAsAVoter(t *testing.T) {
 	c := bootstrapped(t, "a b")
 	c.stopAll()
-	c.recoverOn(c.hosts[0], false)
+	c.recoverOn(c.hosts[0], Recovery{})
 	c.hosts[1].cfg.Seats[0].Learner = true
 	c.newDisk(c.hosts[1])
 	c.votesAs(c.hosts[1], 4)

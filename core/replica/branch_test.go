@@ -57,12 +57,13 @@ func TestFeed_APeerWithAnotherLastEntryGetsNothing(t *testing.T) {
 	// Make the lineages incomparable, as they are after very many elections.
 	const distant = core.Lineage("\x01" + "\x00\x00\x00\x00\x01\x00\x00\x00" + "\x07\x00\x00\x00")
 	b.open(2)
-	b.until("the abandoned history is set aside", func() bool {
+	b.until("all nodes stop", func() bool {
 		for k := range b.mail {
 			b.mail[k].Branch.Lineage = distant
 		}
 		mixed := slices.Contains(b.sms[2].Updates, "abandoned0") && slices.Contains(b.sms[2].Updates, "new199")
 		require.False(t, mixed)
-		return len(b.reopens) > 0 || b.nodes[2].node.Superseded() != nil
+		return !slices.ContainsFunc(b.nodes, func(r *Replica) bool { return r.Status(b.now).Wait.Reason != WaitConflict })
 	})
+	require.Empty(t, b.reopens)
 }

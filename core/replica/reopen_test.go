@@ -18,7 +18,7 @@ import (
 )
 
 func setAsideRequest() Reopen {
-	return Reopen{Reason: "test", SetAside: true, Label: "old", Incident: &Incident{Kind: IncidentWritesLost, Text: "lost"}}
+	return Reopen{Reason: "test", SetAside: true, Label: "old"}
 }
 
 func (b *bench) awaitReopens(count int) {
@@ -199,9 +199,6 @@ func TestSetAside_KeepsEveryGenerationOfFilesAndRejoins(t *testing.T) {
 		b.pass(100 * time.Millisecond)
 
 		require.Equal(t, kept, contents(t, b.disks[f], isAside))
-		incidents := b.status(f).Incidents
-		require.Len(t, incidents, round+1)
-		require.Contains(t, incidents[round].Text, AsideSuffix("old", old))
 	}
 	record, err := readIncidentFile(b.disks[f], "tlog/"+incidentName)
 	require.NoError(t, err)
@@ -231,11 +228,11 @@ func TestSetAside_ACrashAtAnyOperationMovesAllFilesOrNone(t *testing.T) {
 	for ops, crashed := 0, true; crashed; ops++ {
 		b, f := benchWithData(t)
 		old := b.status(f).Incarnation
-		live := contents(t, b.disks[f], isLive)
 		d := b.disks[f]
-		b.nodes[f].reopen(b.now, setAsideRequest())
+		b.kill(f)
+		live := contents(t, d, isLive)
 		d.FailAfter(ops)
-		if b.nodes[f].Close() == nil {
+		if RequestSetAside(journalFiles(d), AsideSuffix("old", old), Incident{Kind: IncidentFilesSetAside}) == nil {
 			_, _ = CompleteSetAside(journalFiles(d))
 		}
 		crashed = d.Crashed()
@@ -305,8 +302,8 @@ func TestSetAside_OnAFullDisk(t *testing.T) {
 	}
 }
 
-// Open either succeeds or reports the full disk. In both cases the node keeps the old files and its
-// incident, and catches up once there is space.
+// Open either succeeds or reports the full disk. In both cases the node keeps the old files, and
+// catches up once there is space.
 func TestSetAside_TheOldFilesLeaveNoSpaceForNewOnes(t *testing.T) {
 	outcomes := map[bool]int{}
 	for free := int64(0); free <= 32<<10; free += 4 << 10 {
@@ -331,7 +328,6 @@ func TestSetAside_TheOldFilesLeaveNoSpaceForNewOnes(t *testing.T) {
 		}
 		b.until("the node has caught up", func() bool { return b.status(f).Applied >= 12 })
 		require.Equal(t, aside, contents(t, d, isAside))
-		require.Len(t, b.status(f).Incidents, 1)
 	}
 	require.Len(t, outcomes, 2)
 }

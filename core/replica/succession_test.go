@@ -34,12 +34,14 @@ func TestSuccession_ANodeJoinsOnlyIfItHasNoExtraUpdates(t *testing.T) {
 		// recovery describes the recovery, given the last two instances, which hold updates.
 		recovery  func(e []core.Entry) core.Recovery
 		undecided bool // the node has accepted one more update
+		conflict  bool // a conflict has stopped the node
 		joins     bool
 	}{
 		"same point": {joins: true, recovery: func(e []core.Entry) core.Recovery { return core.Recovery{Through: e[1].Instance} }},
 		"behind":     {joins: true, recovery: func(e []core.Entry) core.Recovery { return core.Recovery{Through: e[1].Instance + 5} }},
 		"ahead":      {recovery: func(e []core.Entry) core.Recovery { return core.Recovery{Through: e[0].Instance} }},
 		"undecided":  {undecided: true, recovery: func(e []core.Entry) core.Recovery { return core.Recovery{Through: e[1].Instance} }},
+		"conflict":   {conflict: true, recovery: func(e []core.Entry) core.Recovery { return core.Recovery{Through: e[1].Instance} }},
 		"same tail": {joins: true, recovery: func(e []core.Entry) core.Recovery {
 			return core.Recovery{Through: e[1].Instance, Tail: []core.Value{e[0].Value, e[1].Value}}
 		}},
@@ -68,6 +70,9 @@ func TestSuccession_ANodeJoinsOnlyIfItHasNoExtraUpdates(t *testing.T) {
 			if c.undecided {
 				b.nodes[m].Submit(Request{Update: []byte("c"), Tag: "c"})
 				b.iterate()
+			}
+			if c.conflict {
+				b.nodes[m].step(b.now, core.Mismatch{Feed: core.Feed{Envelope: core.Envelope{To: core.Seat(m+1) % 3}}})
 			}
 			b.announceRecovery(m, recovery)
 			require.Equal(t, -1, b.master())

@@ -466,8 +466,8 @@ func (r *recoverReport) object() term.Object {
 		"chosen": p.Chosen, "through": p.Through, "undecided_updates": r.undecidedUpdates(), "complete": p.Complete(), "complete_datacentre": p.CompleteDatacentre(),
 		"unreadable_instances": spanObjects(p.Unreadable), "skipped_instances": spanObjects(p.Skipped), "unreadable_ranges": r.lossObjects(),
 		"stay_off": term.OrEmpty(r.stayOff()), "members_ahead": term.OrEmpty(r.aheadNames()),
-		"stopped_members": term.OrEmpty(r.stoppedNames()),
-		"space_needed_bytes":  p.SpaceNeeded()}
+		"stopped_members":    term.OrEmpty(r.stoppedNames()),
+		"space_needed_bytes": p.SpaceNeeded()}
 	if r.contents != nil {
 		o["contents"] = contentsObject(r.contents)
 	}

@@ -208,10 +208,10 @@ func TestSchedules(t *testing.T) {
 	}
 }
 
-// The first report of the conflict is lost in this schedule, so a node follows the other master until the
-// second one arrives. With its injected bug the node goes on, and the exception must not accept that.
+// The heartbeats of the other master do not prove the conflict in this schedule, so a node follows that master
+// until it is told of the conflict.
 func TestSchedules_ANodeMayFollowAnotherBranchUntilTheConflictIsEvident(t *testing.T) {
-	rec := readSchedule(t, "mutant-conflict-forgotten.schedule")
+	rec := readSchedule(t, "needs-conflict-not-evident.schedule")
 	r := rec.Replay()
 	require.Nil(t, r.Failure)
 	require.NotZero(t, r.Exceptions[exception.ConflictNotEvident.Name])

@@ -25,8 +25,8 @@ func disasterScenarios() []Scenario {
 			Bug: "histories-not-compared", script: abandonBranch(10, 60)},
 		{Name: "abandoned-collapsed", About: "like abandoned-longer, after both histories have removed the entries at which they differ",
 			Bug: "histories-not-compared", script: abandonBranch(120, 60), opts: collapsed},
-		{Name: "abandoned-member", About: "a node that joined in the abandoned history stops when it finds the other master, although its own history has removed that master", script: runAbandonedMember,
-			opts: spares(1)},
+		{Name: "stale-pair", About: "one rolled-back voter and a voter that was replaced accept updates: all nodes stop when they meet, and the operator keeps the other history",
+			script: runStalePair, opts: spares(1)},
 		{Name: "merely-ahead", About: "a rolled-back majority learns the lost updates from the third node, and no files are set aside", script: runMerelyAhead},
 		{Name: "outrun", About: "like merely-ahead, but the rolled-back nodes reach each other, and no rejection of the third node arrives in time",
 			Bug: "campaigns-behind", script: runOutrun},
@@ -89,44 +89,45 @@ func abandonBranch(lost, kept int) func(*stage.Stage) string {
 		}
 		writeAll(s, kept)
 		s.StartNode(third)
-		for _, n := range s.Nodes {
-			s.Until(n.Name()+" stops", 10, func() bool { return n.Ledger.Obsolete })
-		}
-		for _, n := range s.Nodes {
-			s.Restart(n)
-		}
-		s.Wait(30)
-		if !s.OK() {
-			return ""
-		}
-		s.Recover(third, cluster.Recovery{})
-		return verifyConverged(s, abandoned)
+		return keepHistoryOf(s, third, abandoned)
 	}
 }
 
-func runAbandonedMember(s *stage.Stage) string {
+func runStalePair(s *stage.Stage) string {
 	if s.Boot() == nil {
 		return ""
 	}
 	writeAll(s, 5)
-	replaced, spare := s.Nodes[2], s.Nodes[3]
-	var images []cluster.Image
-	for _, n := range s.Others(spare) {
-		images = append(images, n.TakeImage())
-	}
+	untouched, rolledBack, replaced, spare := s.Nodes[0], s.Nodes[1], s.Nodes[2], s.Nodes[3]
+	image := rolledBack.TakeImage()
+	s.Crash(replaced)
 	changeMembers(s, spare.NewMemberChange(core.MemberOpReplace, replaced))
-	writeAll(s, 5)
-	for _, n := range s.Nodes {
+	wr := writeAll(s, 5)
+	for _, n := range s.Others(replaced) {
 		s.Crash(n)
 	}
-	s.RollBack(images...)
-	for _, n := range s.Others(spare) {
-		s.StartNode(n)
+	s.RollBack(image)
+	s.StartNode(rolledBack)
+	s.StartNode(replaced)
+	writeAll(s, 5)
+	s.StartAll()
+	return keepHistoryOf(s, untouched, wr)
+}
+
+// keepHistoryOf waits until a conflict has stopped all nodes, and checks that a restart does not end the stop. It
+// then recovers the cluster from n, which must hold the updates of wr.
+func keepHistoryOf(s *stage.Stage, n *cluster.Node, wr *stage.Writer) string {
+	for _, other := range s.Nodes {
+		s.Until(other.Name()+" stops", 10, func() bool { return other.Ledger.Conflict })
 	}
-	wr := writeAll(s, 5)
-	if s.Serving() != replaced {
-		s.RetryAdmin("a leadership transfer", cluster.HandOver(replaced.Name()), 30)
+	for _, other := range s.Nodes {
+		s.Restart(other)
 	}
+	s.Wait(30)
+	if !s.OK() {
+		return ""
+	}
+	s.Recover(n, cluster.Recovery{})
 	return verifyConverged(s, wr)
 }
 

@@ -74,18 +74,24 @@ var (
 	BugRollNotInSnapshot   = bug("roll-not-in-snapshot", "test TestBoundary_APendingChangeOutlastsRestartAndSnapshot", "", "installing a snapshot drops a pending membership change")
 	BugWaiverOutlivesSite  = bug("waiver-outlives-site", "test TestMembers_AWaiverEndsWithItsDatacentre", "", "a datacentre stays waived after its last voter has been removed")
 	BugRemovedStillFed     = bug("removed-still-fed", "scenario removed-returns", "", "a removed node is still sent the log and snapshots")
-	BugRemovedForks        = bug("removed-forks", "seed 240000000000002", "removed-is-ignored", "the only voter stops for good if a removed member claims a newer set of voters")
+	BugRemovedStops        = bug("removed-stops", "seed 240000000000002", "removed-is-ignored", "a node stops for good if a removed member claims a conflicting history")
 	BugRemovedReleases     = bug("removed-releases", "seed 240000000000006", "removed-is-ignored", "a node that has another master still accepts a leadership transfer from a removed member")
 	BugRemovedMisleads     = bug("removed-misleads", "seed 240000000000001", "removed-is-ignored", "a node without a vote believes a removed member although it follows a master")
 	BugFoundsAnew          = bug("founds-anew", "test TestFirstBoot_IsRefusedIfTheStoreOrTheFileNamesACluster", "", "a node with an empty log bootstraps a new cluster although its configuration or store refers to an existing one")
 
 	// Rolled-back majorities and recovered clusters.
-	BugHistoriesNotCompared = bug("histories-not-compared", "scenario abandoned-shorter", "", "a node accepts entries without comparing the sender's history with its own")
-	BugConflictForgotten    = bug("conflict-forgotten", "schedule", "one-history", "a node follows the master of another history although that master has reported the conflict")
-	BugOldMemberNotFenced   = bug("old-member-not-fenced", "scenario old-majority", "", "a member of a replaced cluster ignores the news of the recovery")
-	BugFencingNotDurable    = bug("fencing-not-durable", "test TestRecovery_OldMembersBecomeObsoleteDurablyAndNotifyTheirPeers", "", "a fenced node votes again after a restart")
-	BugNoWaitAtStart        = bug("no-wait-at-start", "test TestRecovery_AnOldMajorityWaitsForASlowSurvivor", "", "a starting voter votes without waiting for the other voters")
-	BugUnmergedSetAside     = bug("unmerged-set-aside", "test TestSuccession_ANodeJoinsOnlyIfItHasNoExtraUpdates core/replica", "", "an old member joins the recovered cluster although it holds updates beyond the recovery point")
+	BugHistoriesNotCompared   = bug("histories-not-compared", "scenario abandoned-shorter", "", "a node accepts entries without comparing the sender's history with its own")
+	BugConflictIgnored        = bug("conflict-ignored", "scenario abandoned-longer", "one-history", "a node drops a message that proves a conflict, and keeps running")
+	BugFalseConflict          = bug("false-conflict", "seed 1", "true-conflict", "a node compares a peer's last value with the next instance of its own log, and stops a healthy cluster")
+	BugEmptyNodeStops         = bug("empty-node-stops", "test TestBranch_RemovedNodesStopOnlyThemselves", "", "a joining node believes the conflict that a former voter reports")
+	BugOutdatedNoticeBelieved = bug("outdated-notice-believed", "test TestBranch_AMemberThatHasMissedARemovalDoesNotStopTheCluster", "", "a removed node stops the cluster through a member that has missed its removal")
+	BugFoundsAlone            = bug("founds-alone", "scenario recover-alone", "one-history", "a recovered node elects itself before a majority of the former voters has joined it")
+	BugSiblingIgnored         = bug("sibling-ignored", "test TestFounding_ASiblingStopsANodeOnlyIfItHasHadAMaster", "", "two clusters that were recovered from the same one keep serving after they have met")
+	BugCampaignsBehind        = bug("campaigns-behind", "scenario outrun", "", "a starting voter campaigns without the entries that its peers have reported")
+	BugOldMemberNotFenced     = bug("old-member-not-fenced", "scenario old-majority", "", "a member of a replaced cluster ignores the news of the recovery")
+	BugFencingNotDurable      = bug("fencing-not-durable", "test TestRecovery_OldMembersBecomeObsoleteDurablyAndNotifyTheirPeers", "", "a fenced node votes again after a restart")
+	BugNoWaitAtStart          = bug("no-wait-at-start", "test TestRecovery_AnOldMajorityWaitsForASlowSurvivor", "", "a starting voter votes without waiting for the other voters")
+	BugUnmergedSetAside       = bug("unmerged-set-aside", "test TestSuccession_ANodeJoinsOnlyIfItHasNoExtraUpdates core/replica", "", "an old member joins the recovered cluster although it holds updates beyond the recovery point")
 
 	// Datacentre-aware quorums.
 	BugLocalityIgnored  = bug("locality-ignored", "scenario locality", "", "updates are chosen by a simple majority even under the locality rule")
@@ -160,7 +166,6 @@ var (
 	BugQueryUnconfirmed        = bug("query-unconfirmed", "test TestConfirm_APausedMasterServesNothingThatClaimsToBeCurrent core/replica", "", "the master responds to a keep-alive without the confirmation of a quorum")
 	BugPasswordUnchecked       = bug("password-unchecked", "test TestUsers_AnUpdateOfARevokedLoginIsDeniedInLogOrder kvstore", "", "an update is executed although the password of its login has changed")
 	BugTimelineUnconfirmed     = bug("timeline-unconfirmed", "test TestArchiver_AMasterThatMayBeDeposedDoesNotTreatMissingEntriesAsAConflict kvstore/archive", "", "a master starts a timeline of the archive on the strength of its lease")
-	BugServingUnconfirmed      = bug("serving-unconfirmed", "test TestBranch_AMasterClaimsOnlyALeaseThatItRenewedDuringTheConflict", "", "a master makes another branch yield with a lease from before the conflict")
 	BugCommonJumpFollowed      = bug("common-jump-followed", "test TestClock_TheLogFollowsAJumpOfAllClocksOnlyAfterProbation core/replica", "", "the log follows a jump of all clocks at once")
 	BugReadIndexAnyOrigin      = bug("read-index-any-origin", "seed 190000000000002", "spec-step", "a restarted node uses a read index that was sent to its previous process")
 	BugRefusalAnyOrigin        = bug("refusal-any-origin", "seed 190000000000012", "exactly-once", "a restarted node fails an update because the master refused an update of its previous process")
@@ -172,11 +177,10 @@ var (
 	BugKeepAliveBeforeGrant    = bug("keep-alive-before-grant", "seed 110000000000167", "client-leases", "the master evaluates a keep-alive before it has applied the grant that a follower has acknowledged")
 
 	// Responses to an earlier process or request.
-	BugStartAnyProcess   = bug("start-any-process", "test TestStart_AVoterWaitsForEveryVoterOrOneLeasePeriod", "", "a starting voter stops waiting for a peer that has responded only to its previous process")
-	BugProbeAnyProcess   = bug("probe-any-process", "test TestRollback_StartupProbesUntilPeersRespond", "", "a response to the previous process ends the probes that detect a rolled-back disk")
-	BugCompareAnyProcess = bug("compare-any-process", "test TestBranch_OnlyAFreshResponseOfAServingMasterSupersedes", "", "a node sets its files aside because of a response to its previous process")
-	BugPermitAnyTicket   = bug("permit-any-ticket", "test TestDiscard_APermitIsValidOnlyForItsRequest", "", "a node deletes its store with the permit for an earlier request")
-	BugIntactAnyTicket   = bug("intact-any-ticket", "test TestDiscard_APermitIsValidOnlyForItsRequest", "", "the master permits a discard with the confirmations of an earlier request")
+	BugStartAnyProcess = bug("start-any-process", "test TestStart_AVoterWaitsForEveryVoterOrOneLeasePeriod", "", "a starting voter stops waiting for a peer that has responded only to its previous process")
+	BugProbeAnyProcess = bug("probe-any-process", "test TestRollback_StartupProbesUntilPeersRespond", "", "a response to the previous process ends the probes that detect a rolled-back disk")
+	BugPermitAnyTicket = bug("permit-any-ticket", "test TestDiscard_APermitIsValidOnlyForItsRequest", "", "a node deletes its store with the permit for an earlier request")
+	BugIntactAnyTicket = bug("intact-any-ticket", "test TestDiscard_APermitIsValidOnlyForItsRequest", "", "the master permits a discard with the confirmations of an earlier request")
 
 	// The Lock service.
 	BugLockNotAdopted  = bug("lock-not-adopted", "seed 170000000000004", "lock-service", "a repeated call wins without adopting the key, which an earlier call then deletes")
