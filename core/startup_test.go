@@ -92,7 +92,8 @@ func TestStart_APeerThatSendsNoEntriesDelaysACampaignByOneLeasePeriod(t *testing
 	c.until("the time of the first campaign", 2*testLease, func() bool { return due != 0 })
 	c.run(testLease * 9 / 10)
 	require.Nil(t, c.master())
-	c.until("a master", testLease/5, func() bool { return c.master() != nil })
+	// The delay of the former follower begins a lease period later, when its restart quarantine has ended.
+	c.until("a master", testLease+testLease/2, func() bool { return c.master() != nil })
 }
 
 func TestStart_ASlowCatchUpKeepsDelayingTheCampaign(t *testing.T) {

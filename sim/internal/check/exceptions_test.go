@@ -474,7 +474,7 @@ func TestTrueConflict_HasNoExceptionForDiskFaults(t *testing.T) {
 	n.Exempt(cluster.ExemptNeedsRepair)
 	n.Diverged = true
 	n.MayStop = true
-	fires(t, n.checkSetAside(&replica.Reopen{SetAside: true}), "true-conflict", "do not conflict")
+	fires(t, n.checkSetAside(&replica.Reopen{SetAside: true}), "true-conflict", "no operator has chosen")
 }
 
 // The exceptions for a corrupt disk end when the node has replaced the corrupt data, and no sooner.
