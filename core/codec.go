@@ -72,6 +72,13 @@ func appendTrailer(dst []byte, e *Envelope) []byte {
 		dst = appendUint64(dst, uint64(e.Applied))
 	case *HeartbeatReply:
 		dst = appendUint64(dst, uint64(e.Lag))
+		if e.Version >= UnverifiedCopySince {
+			dst = appendBool(dst, m.UnverifiedCopy)
+		}
+	case *SnapshotChunk:
+		if e.Version >= UnverifiedCopySince {
+			dst = appendBool(dst, m.Unverified)
+		}
 	case *Forward:
 		for k := range m.Updates {
 			demand := m.Demand(k)
@@ -95,6 +102,9 @@ func (d *decoder) trailer(e *Envelope) {
 		e.Applied = d.instance()
 	case *HeartbeatReply:
 		e.Lag = time.Duration(d.U64())
+		m.UnverifiedCopy = e.Version >= UnverifiedCopySince && d.Bool()
+	case *SnapshotChunk:
+		m.Unverified = e.Version >= UnverifiedCopySince && d.Bool()
 	case *Forward:
 		for k := range m.Demands {
 			m.Demands[k].VariableSteps = d.U32()

@@ -27,7 +27,7 @@ func samples() []Message {
 			Unknown: []Unknown{{9, b}}}, &Behind{b, 8}, &Nack{b, RefusedGrant, b, 3},
 		&Accept{B: b, First: 2, Commit: 3, From: 4, Values: []Value{{1}, {2, 3}}}, &Accepted{b, 5, 4}, &Chosen{b, 4},
 		&Heartbeat{b, 3, time.Second, 2, 3, 5, []DigestReport{{Digest{3, DigestChain, [16]byte{1}}, 5}}},
-		&HeartbeatReply{b, 3, true, b, 5, 4, true, false, true, []Digest{{3, DigestContent, [16]byte{2}}}}, &Fetch{3, 9},
+		&HeartbeatReply{b, 3, true, b, 5, 4, true, false, true, []Digest{{3, DigestContent, [16]byte{2}}}, false}, &Fetch{3, 9},
 		&Entries{Commit: 9, Entries: entries}, &Release{b}, &TimeoutNow{b, 7},
 		&SnapshotOffer{Instance: 8, Commit: 9, Follower: "n1"},
 		&SnapshotFetch{Instance: 8, After: []byte("key"), Number: 3, Ahead: 2, Continues: true},
@@ -101,6 +101,19 @@ func TestEnvelope_ThePromiseOfAQueryIsOmittedInVersion7(t *testing.T) {
 	got, err := DecodeEnvelope(AppendEnvelope(nil, &env))
 	require.NoError(t, err)
 	require.Equal(t, env, got)
+}
+
+func TestEnvelope_TheMarksOfAnUnverifiedCopyAreOmittedInVersion7(t *testing.T) {
+	for marked, plain := range map[Message]Message{
+		&HeartbeatReply{UnverifiedCopy: true}: &HeartbeatReply{},
+		&SnapshotChunk{Unverified: true}:      &SnapshotChunk{},
+	} {
+		for version, want := range map[byte]Message{7: plain, 8: marked} {
+			got, err := DecodeEnvelope(AppendEnvelope(nil, &Envelope{Version: version, Msg: marked}))
+			require.NoError(t, err)
+			require.Equal(t, want, got.Msg)
+		}
+	}
 }
 
 func TestEnvelope_ForwardingMessagesAreBounded(t *testing.T) {

@@ -8,6 +8,13 @@ import (
 // Nodes compare digests to detect a state machine that has diverged. Replicas that apply the same
 // log must compute the same digests at the same instances. See "Digests and divergence detection"
 // in DESIGN.md.
+//
+// A store that came from a snapshot is an unverified copy until a majority has confirmed its state, and
+// does not count towards that majority. Otherwise a diverged node and the copy of its store would outvote
+// the only correct node in a cluster of three, which would then replace its store with the diverged one.
+
+// UnverifiedCopySince is the protocol version that introduced unverified copies.
+const UnverifiedCopySince = 8
 
 // Digest is a checksum of the state machine after it has applied the given instance.
 type Digest struct {
@@ -39,8 +46,9 @@ func (k DigestKind) String() string {
 // same digest.
 type DigestReport struct {
 	Digest
-	// Agree is the set of voters that have the same digest. It is indexed by position in the sorted
-	// list of voters.
+	// Agree is the set of voters that have the same digest and count towards its majority (see
+	// Node.confirming). It omits the master if its store is an unverified copy. It is indexed by position
+	// in the sorted list of voters.
 	Agree SeatSet
 }
 
@@ -63,8 +71,8 @@ func (v Verdict) String() string {
 	return [...]string{"none", "diverged", "unverified"}[v]
 }
 
-// keptDigests is the number of digests of each kind that a node retains. sentDigests is the number
-// of recent digests of each kind in a message. The master also sends the newest older digest on
+// keptDigests is the number of digests of each kind that a node retains. sentDigests is the usual
+// number of recent digests of each kind in a message. The master also sends the newest older digest on
 // which a peer disagrees.
 const (
 	keptDigests = 16
@@ -81,6 +89,10 @@ type digestTable struct {
 	disputed [digestKinds]Instance     // newest instance with a mismatch and no majority, or 0
 	verdict  Verdict                   // overall result of the comparisons
 	reason   string                    // human-readable description of the last mismatch
+	// dissenters holds the voters whose checksums have differed since this node became unverified.
+	dissenters SeatSet
+	// copiedAt is the instance at which the store was installed or opened as an unverified copy, or 0.
+	copiedAt Instance
 	// freezeAt is when a master with an unresolved digest mismatch next proposes a checkpoint, in
 	// order to obtain new digests.
 	freezeAt Time
@@ -93,6 +105,9 @@ type keptDigest struct {
 	Digest
 	agree  SeatSet // nodes with the same checksum, including this node
 	differ []seatSum
+	// originals holds the nodes whose checksum, equal or not, did not come from an unverified copy. It
+	// always includes this node, for which Node.UnverifiedCopy decides.
+	originals SeatSet
 }
 
 type seatSum struct {
@@ -115,6 +130,35 @@ func (n *Node) Compared() (chains, contents uint64) {
 	return n.digests.compared[DigestChain.index()], n.digests.compared[DigestContent.index()]
 }
 
+// Verified reports whether a majority has confirmed this node's state at instance i or later. It needs
+// both kinds of digests, because an error can affect only the results or only the stored data.
+func (n *Node) Verified(i Instance) bool { return slices.Min(n.digests.verified[:]) >= i }
+
+// UnverifiedCopy reports whether the store came from a snapshot whose state no majority has confirmed.
+func (n *Node) UnverifiedCopy() bool { return !n.Verified(n.digests.copiedAt) }
+
+// noteCopy records whether the store, which was installed or opened at instance i, is an unverified copy.
+func (n *Node) noteCopy(i Instance, unverified bool) {
+	n.digests.copiedAt = 0
+	if unverified {
+		n.digests.copiedAt = i
+	}
+}
+
+// confirming returns the nodes that count towards a majority for the local digest m. Unverified copies
+// count only if all voters agree, because no voter is then left to outvote. Without that exception, a
+// cluster of two could never verify a copy, nor could a cluster whose nodes have all copied one store.
+func (n *Node) confirming(m *keptDigest) SeatSet {
+	switch {
+	case n.identity.voters&^m.agree == 0:
+		return m.agree
+	case n.UnverifiedCopy():
+		return m.agree & m.originals &^ SeatSet(0).With(n.cfg.Self)
+	default:
+		return m.agree & m.originals
+	}
+}
+
 // trusted reports whether this node is free of unresolved digest mismatches, which is a
 // precondition for serving requests.
 func (n *Node) trusted() bool { return n.digests.verdict == VerdictNone }
@@ -129,7 +173,8 @@ func (n *Node) onDigests(digests []Digest) {
 		if k := len(*kept); k > 0 && m.Instance <= (*kept)[k-1].Instance {
 			continue // a restarted state machine may report a digest again
 		}
-		*kept = append(*kept, keptDigest{Digest: m, agree: SeatSet(0).With(n.cfg.Self)})
+		self := SeatSet(0).With(n.cfg.Self)
+		*kept = append(*kept, keptDigest{Digest: m, agree: self, originals: self})
 		if len(*kept) > keptDigests {
 			*kept = slices.Delete(*kept, 0, 1)
 		}
@@ -149,12 +194,22 @@ func (n *Node) keptDigest(kind DigestKind, i Instance) *keptDigest {
 	return nil
 }
 
+// digestsToSend returns the number of recent digests of each kind in a message. An unverified node sends
+// all of them. If the nodes in dispute still agreed after a third node had copied a store, that copy is then
+// verified and can decide the dispute.
+func (n *Node) digestsToSend() int {
+	if version, _ := n.Version(); version >= UnverifiedCopySince && n.digests.verdict == VerdictUnverified {
+		return keptDigests
+	}
+	return sentDigests
+}
+
 // newestDigests returns the most recent local digests of each kind, which a node sends to the
 // master for comparison.
 func (n *Node) newestDigests() []Digest {
 	var out []Digest
 	for _, kept := range n.digests.kept {
-		for _, m := range kept[max(0, len(kept)-sentDigests):] {
+		for _, m := range kept[max(0, len(kept)-n.digestsToSend()):] {
 			out = append(out, m.Digest)
 		}
 	}
@@ -167,22 +222,23 @@ func (n *Node) newestDigests() []Digest {
 func (n *Node) digestReports() []DigestReport {
 	var out []DigestReport
 	for _, kept := range n.digests.kept {
-		newest := max(0, len(kept)-sentDigests)
+		newest := max(0, len(kept)-n.digestsToSend())
 		for k := newest - 1; k >= 0; k-- {
 			if len(kept[k].differ) > 0 {
-				out = append(out, DigestReport{kept[k].Digest, n.ranks(kept[k].agree)})
+				out = append(out, DigestReport{kept[k].Digest, n.ranks(n.confirming(&kept[k]))})
 				break
 			}
 		}
 		for _, m := range kept[newest:] {
-			out = append(out, DigestReport{m.Digest, n.ranks(m.agree)})
+			out = append(out, DigestReport{m.Digest, n.ranks(n.confirming(&m))})
 		}
 	}
 	return out
 }
 
-// onMasterDigests compares the digests in a heartbeat with the local ones. Each digest counts for
-// the master and for every voter that the master lists as agreeing.
+// onMasterDigests compares the digests in a heartbeat with the local ones. Each digest is
+// recorded for the master and for every voter that the master lists, but only the latter count towards a
+// majority.
 func (n *Node) onMasterDigests(from Seat, reports []DigestReport) {
 	n.forgetDissent(^SeatSet(0).With(from))
 	for _, r := range reports {
@@ -193,6 +249,7 @@ func (n *Node) onMasterDigests(from Seat, reports []DigestReport) {
 		for rank, v := range n.members.Voters {
 			if r.Agree.Has(Seat(rank)) {
 				own.record(n.SeatOf(v.Name), r.Sum, n.cfg.Self)
+				own.originals = own.originals.With(n.SeatOf(v.Name))
 			}
 		}
 		n.updateVerdict(own)
@@ -201,7 +258,7 @@ func (n *Node) onMasterDigests(from Seat, reports []DigestReport) {
 
 // onFollowerDigests compares the digests in a heartbeat response with the master's own. It returns
 // early if the master finds that it has diverged and steps down.
-func (n *Node) onFollowerDigests(from Seat, digests []Digest) {
+func (n *Node) onFollowerDigests(from Seat, digests []Digest, unverifiedCopy bool) {
 	if len(digests) == 0 {
 		n.forgetDissent(SeatSet(0).With(from)) // the follower has restarted or is replacing its state
 	}
@@ -209,6 +266,9 @@ func (n *Node) onFollowerDigests(from Seat, digests []Digest) {
 		own := n.compare(from, m)
 		if own == nil {
 			continue
+		}
+		if !unverifiedCopy {
+			own.originals = own.originals.With(from)
 		}
 		n.updateVerdict(own)
 		if n.proposer.role != RoleMaster {
@@ -243,6 +303,7 @@ func (m *keptDigest) record(seat Seat, sum [16]byte, self Seat) bool {
 	case index >= 0: // the checksum changed, so the peer has rebuilt its state
 		m.differ = slices.Delete(slices.Clone(m.differ), index, index+1)
 	}
+	m.originals &^= SeatSet(0).With(seat)
 	if sum == m.Sum {
 		m.agree = m.agree.With(seat)
 		return true
@@ -253,7 +314,7 @@ func (m *keptDigest) record(seat Seat, sum [16]byte, self Seat) bool {
 }
 
 // majorityDiffers reports whether a majority of the voters agrees on a single checksum that differs
-// from the local one.
+// from the local one. Unverified copies do not count.
 func (m *keptDigest) majorityDiffers(data Quorum) bool {
 	for _, d := range m.differ {
 		var same SeatSet
@@ -262,7 +323,7 @@ func (m *keptDigest) majorityDiffers(data Quorum) bool {
 				same = same.With(e.seat)
 			}
 		}
-		if data.Met(same) {
+		if data.Met(same & m.originals) {
 			return true
 		}
 	}
@@ -273,19 +334,28 @@ func (m *keptDigest) majorityDiffers(data Quorum) bool {
 // this node, the digest is verified. If a majority has a different checksum, this node has
 // diverged. If the checksums differ and none has a majority, the node is unverified. Mismatches
 // that precede a verified digest of the same kind are ignored.
+//
+// A majority that depends on unverified copies verifies nothing. It ends a dispute only if it includes every
+// voter that has disagreed. Otherwise a diverged master would serve again whenever the copy of its store
+// reported a new digest before the correct node did.
 func (n *Node) updateVerdict(m *keptDigest) {
 	k := m.Kind.index()
 	data := Majority(n.identity.voters)
 	switch {
-	case data.Met(m.agree):
+	case data.Met(n.confirming(m)):
 		n.verify(m)
+	case data.Met(m.agree) && len(m.differ) == 0 && n.digests.dissenters&n.identity.voters&^m.agree == 0:
+		n.endDispute(k, m.Instance)
 	case m.Instance <= n.digests.verified[k] || len(m.differ) == 0:
 	case m.majorityDiffers(data):
 		n.digests.reason = fmt.Sprintf("%v at %d: this node has %x, a majority has %x", m.Kind, m.Instance, m.Sum[:4], m.differ[0].sum[:4])
 		n.setDiverged()
 	default:
-		n.digests.reason = fmt.Sprintf("%v at %d: %v have %x, seat %d has %x: no majority", m.Kind, m.Instance,
-			m.agree, m.Sum[:4], m.differ[0].seat, m.differ[0].sum[:4])
+		n.digests.reason = fmt.Sprintf("%v at %d: %v have %x, seat %d has %x: no majority without unverified copies",
+			m.Kind, m.Instance, m.agree, m.Sum[:4], m.differ[0].seat, m.differ[0].sum[:4])
+		for _, d := range m.differ {
+			n.digests.dissenters = n.digests.dissenters.With(d.seat)
+		}
 		n.digests.disputed[k] = max(n.digests.disputed[k], m.Instance)
 		if n.digests.verdict == VerdictNone {
 			n.digests.verdict = VerdictUnverified
@@ -299,11 +369,17 @@ func (n *Node) updateVerdict(m *keptDigest) {
 func (n *Node) verify(m *keptDigest) {
 	k := m.Kind.index()
 	n.digests.verified[k] = max(n.digests.verified[k], m.Instance)
-	if n.digests.disputed[k] <= n.digests.verified[k] {
+	n.endDispute(k, n.digests.verified[k])
+}
+
+// endDispute resolves the mismatches of the digest kind with index k up to the given instance.
+func (n *Node) endDispute(k int, through Instance) {
+	if n.digests.disputed[k] <= through {
 		n.digests.disputed[k] = 0
 	}
 	if n.digests.verdict == VerdictUnverified && n.digests.disputed == [digestKinds]Instance{} {
 		n.digests.verdict = VerdictNone
+		n.digests.dissenters = 0
 	}
 }
 
@@ -322,9 +398,10 @@ func (n *Node) setDiverged() {
 	}
 }
 
-// forgetDigests discards the digests and the verdict when the state machine is replaced.
+// forgetDigests discards the digests and the verdict when the state machine is replaced. It keeps copiedAt
+// until the new store is installed, because a repair may build that store from the unverified copy.
 func (n *Node) forgetDigests() {
-	n.digests = digestTable{compared: n.digests.compared, reason: n.digests.reason}
+	n.digests = digestTable{compared: n.digests.compared, reason: n.digests.reason, copiedAt: n.digests.copiedAt}
 }
 
 // forgetDigestsOf discards the checksums reported by a voter that has been removed or replaced.
@@ -361,7 +438,7 @@ func (n *Node) clearUnverifiedIfAlone() {
 func (n *Node) agreedDigests() (out []Digest) {
 	for _, kept := range n.digests.kept {
 		for k, count := len(kept)-1, 0; k >= 0 && count < sentDigests; k-- {
-			if n.electionQuorum().Met(kept[k].agree) {
+			if n.electionQuorum().Met(n.confirming(&kept[k])) {
 				out = append(out, kept[k].Digest)
 				count++
 			}
@@ -388,8 +465,10 @@ func (n *Node) onAgreedDigests(digests []Digest) {
 }
 
 // digestAgrees reports whether a peer's digests show that its data is correct. They must include a
-// digest of the stored data that a majority has confirmed, and none of them may conflict with a
-// local digest.
+// digest of the stored data that a majority shares, and none of them may conflict with a local digest.
+//
+// Unverified copies count here. Otherwise a lost voter could never be replaced if one of the other two
+// had installed a snapshot since the loss. The promotion does not verify the peer's own copy.
 func (n *Node) digestAgrees(digests []Digest) (agrees bool) {
 	for _, m := range digests {
 		if own := n.keptDigest(m.Kind, m.Instance); own != nil {

@@ -150,6 +150,103 @@ func TestDigests_AReplacedStateAndItsCopyAreNoMajority(t *testing.T) {
 	}
 }
 
+// repliesAsCopy delivers the digests of a follower whose store is an unverified copy to this master.
+func (s *solo) repliesAsCopy(from Seat, digests ...Digest) {
+	b := s.n.Ballot()
+	s.hear(from, &HeartbeatReply{B: b, Round: s.n.lease.round, Granted: true, Promised: b, Last: 100, Commit: 100,
+		Digests: digests, UnverifiedCopy: true})
+}
+
+// copyAt returns a node like that of soloAt, whose store is an unverified copy.
+func copyAt(t *testing.T) *solo {
+	return newSolo(t, Restored{HardState: HardState{Promised: b1, Commit: 99, LongestLease: testLease}, Applied: 99,
+		UnverifiedCopy: true})
+}
+
+func TestDigests_AnUnverifiedCopyDoesNotOutvoteANode(t *testing.T) {
+	own := digestOf(DigestChain, 64, 1)
+	other := digestOf(DigestChain, 64, 9)
+
+	s := soloAt(t).leads()
+	s.step(Digests{[]Digest{own}})
+	s.replies(1, other)
+	s.repliesAsCopy(2, other)
+	require.Equal(t, VerdictUnverified, s.n.Verdict())
+	s.replies(2, other)
+	require.Equal(t, VerdictDiverged, s.n.Verdict(), "the copy counts once it has been verified")
+
+	s = soloAt(t)
+	s.step(Digests{[]Digest{own}})
+	s.beats(DigestReport{other, 0b100})
+	require.Equal(t, VerdictUnverified, s.n.Verdict(), "a master that omits itself is a copy")
+}
+
+func TestDigests_ACopyEndsADisputeOnlyTogetherWithTheDissenters(t *testing.T) {
+	s := soloAt(t).leads()
+	first := digestOf(DigestChain, 64, 9)
+	second := digestOf(DigestChain, 70, 9)
+	s.step(Digests{[]Digest{first, second}})
+	s.repliesAsCopy(2, first)
+	s.replies(1, digestOf(DigestChain, 64, 1))
+	require.Equal(t, VerdictUnverified, s.n.Verdict(), "the copy has not verified the digest")
+	require.Equal(t, SeatSet(0b001), sent[*Heartbeat](s.eff.Send).Digests[0].Agree)
+	s.repliesAsCopy(2, second)
+	require.Equal(t, VerdictUnverified, s.n.Verdict(), "nor does it verify a later one")
+
+	third := digestOf(DigestChain, 80, 9)
+	s.step(Digests{[]Digest{third}})
+	s.repliesAsCopy(1, third)
+	require.Equal(t, VerdictNone, s.n.Verdict(), "the dissenter has replaced its store")
+}
+
+func TestDigests_ACopyIsVerifiedByBothKindsFromItsInstanceOn(t *testing.T) {
+	s := copyAt(t)
+	older := digestOf(DigestContent, 90, 1)
+	content := digestOf(DigestContent, 99, 1)
+	chain := digestOf(DigestChain, 99, 1)
+	s.step(Digests{[]Digest{older, content, chain}})
+	s.beats(DigestReport{content, 0b010}, DigestReport{chain, 0b010})
+	require.True(t, s.n.UnverifiedCopy(), "the master may be its source")
+	require.True(t, sent[*HeartbeatReply](append(s.eff.Send, s.eff.SendAfterSync...)).UnverifiedCopy)
+	s.beats(DigestReport{older, 0b110}, DigestReport{chain, 0b110})
+	require.True(t, s.n.UnverifiedCopy(), "the data may have diverged after the older digest")
+	s.beats(DigestReport{content, 0b110})
+	require.False(t, s.n.UnverifiedCopy())
+
+	s.step(Installed{Through: 105, UnverifiedCopy: true})
+	s.step(Rebuild{})
+	require.True(t, s.n.UnverifiedCopy(), "a repair may still use this store")
+	s.step(Installed{Through: 106})
+	require.False(t, s.n.UnverifiedCopy())
+}
+
+func TestDigests_ADisputeRevealsTheOlderDigestsThatCanVerifyACopy(t *testing.T) {
+	for version, want := range map[byte]int{7: sentDigests, 8: 5} {
+		s := soloAt(t)
+		s.n.identity.genesis.Version = version
+		for i := Instance(60); i <= 64; i++ {
+			s.step(Digests{[]Digest{digestOf(DigestChain, i, 1)}})
+		}
+		require.Len(t, s.n.newestDigests(), sentDigests)
+		s.beats(DigestReport{digestOf(DigestChain, 64, 9), 0b010})
+		require.Len(t, s.n.newestDigests(), want)
+		require.Len(t, s.n.digestReports(), want)
+	}
+}
+
+func TestDigests_CopiesCountIfAllVotersAgree(t *testing.T) {
+	s := copyAt(t).leads()
+	digests := []Digest{digestOf(DigestChain, 99, 1), digestOf(DigestContent, 99, 1)}
+	s.step(Digests{digests})
+	s.replies(1, digests...)
+	require.True(t, s.n.UnverifiedCopy())
+	require.Empty(t, s.n.agreedDigests(), "a learner is neither verified nor outvoted")
+	require.True(t, s.n.digestAgrees(digests), "but it can replace the third voter")
+	s.repliesAsCopy(2, digests...)
+	require.False(t, s.n.UnverifiedCopy())
+	require.Equal(t, digests, s.n.agreedDigests())
+}
+
 func TestDigests_ARebuiltPeerIsCheckedByItsNewDigests(t *testing.T) {
 	s := soloAt(t).leads()
 	s.step(Digests{[]Digest{digestOf(DigestChain, 64, 1)}})

@@ -58,6 +58,8 @@ type (
 		Through Instance
 		Setting []byte
 		Fence   Ballot
+		// UnverifiedCopy is the result of Snapshotter.UnverifiedCopy for the new store.
+		UnverifiedCopy bool
 	}
 	// Rebuild reports that the state machine has been lost and cannot be rebuilt from the local
 	// log, so the node needs a snapshot.

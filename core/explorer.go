@@ -299,11 +299,14 @@ func (n *Node) codeDigests(c *coder) {
 			word(c, &m.Kind)
 			c.bytes(m.Sum[:])
 			word(c, &m.agree)
+			word(c, &m.originals)
 			list(c, &m.differ, func(d *seatSum) { word(c, &d.seat); c.bytes(d.sum[:]) })
 		})
 		c.instance(&n.digests.verified[k])
 		c.instance(&n.digests.disputed[k])
 	}
+	word(c, &n.digests.dissenters)
+	c.instance(&n.digests.copiedAt)
 	word(c, &n.digests.verdict)
 	word(c, &n.digests.freezes)
 }

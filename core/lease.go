@@ -207,7 +207,8 @@ func (n *Node) onHeartbeat(from Seat, m *Heartbeat) {
 	n.onMasterDigests(from, m.Digests)
 	reply := &HeartbeatReply{B: m.B, Round: m.Round, Granted: true, Promised: n.acceptor.promised, Digests: n.newestDigests(),
 		Last: n.acceptor.contiguous(m.B, max(m.First, n.learner.commit+1)), Commit: n.learner.commit,
-		Ready: ready, WantsToLead: ready && n.wantsToLead(), Lags: n.lags(m.Commit, afterSilence)}
+		Ready: ready, WantsToLead: ready && n.wantsToLead(), Lags: n.lags(m.Commit, afterSilence),
+		UnverifiedCopy: n.UnverifiedCopy()}
 	if n.grantIsDurable(m.B, m.Period) {
 		n.send(from, reply)
 		return
@@ -252,7 +253,7 @@ func (n *Node) onHeartbeatReply(from Seat, m *HeartbeatReply) {
 	if m.Granted {
 		n.countGrant(from, m.Round)
 	}
-	n.onFollowerDigests(from, m.Digests)
+	n.onFollowerDigests(from, m.Digests, m.UnverifiedCopy)
 	if n.proposer.role != RoleMaster { // stepped down because the digests showed divergence
 		return
 	}

@@ -226,6 +226,8 @@ type (
 		WantsToLead bool
 		Lags        bool
 		Digests     []Digest
+		// UnverifiedCopy is the sender's Node.UnverifiedCopy. It is false before UnverifiedCopySince.
+		UnverifiedCopy bool
 	}
 
 	// Renew repeats the lease request of the Heartbeat with the same Round in the urgent lane, so
@@ -331,6 +333,9 @@ type (
 		Bytes    []byte
 		// Number is the chunk's number (see SnapshotFetch).
 		Number uint64
+		// Unverified is set if the sender does not know that a majority has confirmed the snapshot's state.
+		// It is false until the cluster has reached UnverifiedCopySince.
+		Unverified bool
 	}
 )
 

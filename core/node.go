@@ -55,6 +55,7 @@ func New(cfg Config, r Restored, now Time) (*Node, error) {
 	}
 	n := &Node{cfg: cfg, rng: newRNG(cfg.Seed), now: now, refusals: map[string]uint64{}}
 	n.learner = learner{commit: r.Commit, applied: r.Applied, peers: make([]peer, len(cfg.Seats)), source: NoSeat, fetchDeadline: Never}
+	n.noteCopy(r.Applied, r.UnverifiedCopy)
 	n.members.configured = cfg.Seats
 	n.members.reportAt = now
 	if err := n.restoreIdentity(r); err != nil {

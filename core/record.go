@@ -70,6 +70,8 @@ type Restored struct {
 	Applied Instance
 	// Fence is the fence of the state machine after instance Applied (see LogState).
 	Fence Ballot
+	// UnverifiedCopy is the result of Snapshotter.UnverifiedCopy.
+	UnverifiedCopy bool
 	// Committed is the value chosen at instance Commit, or nil if the log does not hold it.
 	Committed Value
 	// Entries contains the accepted entry with the highest ballot for each instance above Commit,

@@ -131,6 +131,7 @@ func (n *Node) onInstalled(in Installed) {
 		n.campaignAfter(n.now, 0)
 	}
 	n.forgetDigests()
+	n.noteCopy(in.Through, in.UnverifiedCopy)
 	// Instances covered by the snapshot are never applied on this node, so requests that are
 	// waiting for them would never get a result.
 	n.failCarried()

@@ -15,6 +15,11 @@ type Snapshotter interface {
 	// Import starts installing a snapshot. manifest is the result of Export.Manifest on the sending
 	// node.
 	Import(manifest []byte) (Import, error)
+	// UnverifiedCopy reports whether the state descends from an Import that was marked as unverified. The
+	// mark survives checkpoints, restarts and Repairer.Copy. It is not part of an Export.
+	UnverifiedCopy() bool
+	// MarkVerified removes that mark. Later checkpoints record the change.
+	MarkVerified()
 }
 
 // Export reads a checkpoint in chunks, in key order, so that it can be sent to a peer as a
@@ -46,6 +51,10 @@ type Import interface {
 	// Add imports the next chunk. It runs in a background job. If the chunk is malformed, Add
 	// returns an error and changes nothing.
 	Add(chunk []byte) error
+	// SetUnverified specifies whether Finish marks the new store as an unverified copy. The mark must become
+	// durable together with the store. Otherwise a crash would let the copy count in the comparison of
+	// digests. SetUnverified must not be called during Add or Finish.
+	SetUnverified(unverified bool)
 	// Progress returns the number of entries that have been imported, and the number in the whole
 	// snapshot. It must not be called during Add.
 	Progress() (entries, total uint64)

@@ -29,6 +29,7 @@ import (
 //	8  A query carries the promise of its origin (see Query).
 //	   An update can name the password with which its user has logged in (see command.UpdateAs).
 //	   A recovered cluster waits for a majority of its voters (see Genesis.Awaited).
+//	   Snapshot chunks, store files and heartbeat responses mark an unverified copy (see digests.go).
 const (
 	// OldestVersion is the lowest protocol version that this binary supports.
 	OldestVersion byte = 6

@@ -156,7 +156,8 @@ func (s *Store) beginCheckpoint(logDurable bool) {
 		m := imm.meta
 		m.incarnation = o.incarnation
 		m.contentDigests = o.contentDigests
-		state := tree.Meta{Applied: imm.applied, State: m.encode(), Extra: encodeExtra(imm.policy, imm.loads), Packed: true}
+		state := tree.Meta{Applied: imm.applied, State: m.encode(), Extra: encodeExtra(imm.policy, imm.loads), Packed: true,
+			UnverifiedCopy: o.unverifiedCopy}
 		o.running = &checkpoint{tree: imm.beginCheckpoint(o.file.tree, state), immutable: imm}
 	case o.file.tree.Stats().NeedsMaintenance:
 		o.running = &checkpoint{tree: o.file.tree.BeginMaintenance()}

@@ -19,6 +19,8 @@ type snapshotImport struct {
 	target target
 	// local is true for a copy of the node's own checkpoint that was built from the log.
 	local bool
+	// unverified is true if the new file is marked as an unverified copy.
+	unverified bool
 }
 
 // errMemory is returned for an in-memory store by the methods that replace the store file.
@@ -45,6 +47,15 @@ func (s *Store) Import(manifest []byte) (core.Import, error) {
 	b.Pack()
 	return &snapshotImport{manifest: m, builder: b, target: to}, nil
 }
+
+// UnverifiedCopy implements core.Snapshotter.
+func (s *Store) UnverifiedCopy() bool { return s.owner.unverifiedCopy }
+
+// MarkVerified implements core.Snapshotter.
+func (s *Store) MarkVerified() { s.owner.unverifiedCopy = false }
+
+// SetUnverified implements core.Import.
+func (i *snapshotImport) SetUnverified(unverified bool) { i.unverified = unverified }
 
 // Instance implements core.Import.
 func (i *snapshotImport) Instance() core.Instance { return i.manifest.applied }
@@ -81,7 +92,8 @@ func (i *snapshotImport) addEntry(second bool, key string, value []byte) error {
 
 // Finish implements core.Import.
 func (i *snapshotImport) Finish() error {
-	m := tree.Meta{Applied: i.manifest.applied, Installed: !i.local, State: i.manifest.meta.encode(), Extra: i.manifest.policy}
+	m := tree.Meta{Applied: i.manifest.applied, Installed: !i.local, UnverifiedCopy: i.unverified,
+		State: i.manifest.meta.encode(), Extra: i.manifest.policy}
 	var second tree.Totals
 	m.TwoTrees = i.manifest.second != nil
 	if m.TwoTrees {

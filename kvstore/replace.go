@@ -148,6 +148,7 @@ func (s *Store) Copy() (core.Replacement, error) {
 	}
 	c := &ownCopy{snapshotImport: in.(*snapshotImport), source: source}
 	c.local = !s.Installed()
+	c.unverified = s.UnverifiedCopy()
 	return c, nil
 }
 

@@ -169,6 +169,51 @@ func TestImport_RefusesInvalidSnapshots(t *testing.T) {
 }
 
 // TestExport_OfAnEmptyStore transfers an empty checkpoint.
+func TestImport_TheMarkOfAnUnverifiedCopyLastsUntilItIsRemoved(t *testing.T) {
+	from, _ := source(t, rand.New(rand.NewPCG(1, 4)))
+	d := simdisk.NewMem(0)
+	s := onDisk(d, Options{})
+	restart := func() {
+		d.PowerLoss(simdisk.LoseAll)
+		s = onDisk(d, Options{})
+	}
+	checkpoint := func() {
+		for range 2 { // a restart may recover either of the two newest checkpoints
+			applySets(s, numbered("later", 1)...)
+			require.True(t, s.Freeze())
+			settle(s)
+		}
+	}
+	export := from.Export()
+	defer export.Close()
+	in, err := s.Import(export.Manifest())
+	require.NoError(t, err)
+	in.SetUnverified(true)
+	transfer(t, export, in, 100)
+	require.NoError(t, in.Finish())
+	restart()
+	require.True(t, s.UnverifiedCopy(), "after the installation")
+
+	checkpoint()
+	restart()
+	require.False(t, s.Installed())
+	require.True(t, s.UnverifiedCopy(), "after a checkpoint")
+
+	repaired, err := s.Copy()
+	for complete := false; err == nil && !complete; {
+		complete, err = repaired.Extend(nil)
+	}
+	require.NoError(t, err)
+	require.NoError(t, repaired.Finish())
+	require.NoError(t, s.Adopt(repaired))
+	require.True(t, s.UnverifiedCopy(), "after a repair from its own data")
+
+	s.MarkVerified()
+	checkpoint()
+	restart()
+	require.False(t, s.UnverifiedCopy())
+}
+
 func TestExport_OfAnEmptyStore(t *testing.T) {
 	from, to := onDisk(simdisk.NewMem(0), Options{}), onDisk(simdisk.NewMem(0), Options{})
 	require.Nil(t, New(Options{}).Export())

@@ -156,6 +156,8 @@ type owner struct {
 	// mayRebind is set when Keep succeeds. It allows Bind to associate the store with a different
 	// log directory.
 	mayRebind bool
+	// unverifiedCopy is the value of tree.Meta.UnverifiedCopy for the next checkpoint.
+	unverifiedCopy bool
 	// unopened is the damage that prevented Open from loading the store file. The file stays in place
 	// until it is replaced.
 	unopened          error
@@ -237,6 +239,7 @@ func (s *Store) load(t *tree.Tree) error {
 	o.checkpointErr = t.Failed()
 	o.file.noteDamage(t.Failed())
 	o.contentDigests = m.contentDigests
+	o.unverifiedCopy = t.Meta().UnverifiedCopy
 	s.applied = t.Meta().Applied
 	s.log = m.log
 	s.revisionFloor = m.revisionFloor

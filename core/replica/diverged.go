@@ -31,7 +31,12 @@ func (d *divergence) noteInstalled() { d.resetLabel = "" }
 // checkVerdict acts on the result of comparing state digests with peers. The node stops serving
 // reads if the digests differ and no majority confirms its own. If a majority agrees on another
 // digest, the node also moves its store file aside for analysis and fetches a snapshot.
+//
+// A store that a majority has confirmed ceases to be an unverified copy.
 func (d *divergence) checkVerdict() {
+	if !d.r.node.UnverifiedCopy() {
+		d.r.sm.MarkVerified()
+	}
 	v := d.r.node.Verdict()
 	if v == d.verdict {
 		return

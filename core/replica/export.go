@@ -38,7 +38,8 @@ func (x *exporter) describe(_ core.Time, s *Status) {
 // retained from the end of the checkpoint for as long as it is open.
 type openExport struct {
 	snapshot   core.Export
-	fileBytes  int64 // size of the store file when the checkpoint was opened
+	fileBytes  int64  // size of the store file when the checkpoint was opened
+	generation uint64 // value of Replica.storeGeneration at that time
 	openedAt   core.Time
 	advancedAt core.Time // time at which a peer last made progress
 	expiresAt  core.Time
@@ -163,7 +164,8 @@ func (x *exporter) uploadTo(peer core.Seat) *upload {
 func (x *exporter) readChunk(u *upload) {
 	e := u.export.snapshot
 	after := u.after
-	chunk := &core.SnapshotChunk{Instance: e.Instance(), Begin: u.begin, After: keySum(after), Manifest: e.Manifest(), Number: u.next()}
+	chunk := &core.SnapshotChunk{Instance: e.Instance(), Begin: u.begin, After: keySum(after), Manifest: e.Manifest(), Number: u.next(),
+		Unverified: x.unverified(u.export)}
 	var last []byte
 	var err error
 	run := func() { chunk.Bytes, last, chunk.Done, err = e.Read(after, chunk.Begin, x.r.cfg.ChunkBytes) }
@@ -178,6 +180,14 @@ func (x *exporter) readChunk(u *upload) {
 		x.chunks++
 		x.r.reply(u.peer, chunk)
 	})
+}
+
+// unverified reports whether a peer that installs e must mark its store as an unverified copy. The digests
+// of this node are no evidence for a snapshot of a store that it has since replaced, which may have diverged.
+func (x *exporter) unverified(e *openExport) bool {
+	version, _ := x.r.node.Version()
+	verified := e.generation == x.r.storeGeneration && x.r.node.Verified(e.snapshot.Instance())
+	return version >= core.UnverifiedCopySince && !verified
 }
 
 // endTransfer releases a snapshot when the last peer that has fetched it asks for the entries after
@@ -220,7 +230,8 @@ func (x *exporter) exportAt(now core.Time, i core.Instance) *openExport {
 	if snapshot == nil {
 		return nil
 	}
-	e := &openExport{snapshot: snapshot, fileBytes: x.r.sm.FileBytes(), openedAt: now}
+	e := &openExport{snapshot: snapshot, fileBytes: x.r.sm.FileBytes(), generation: x.r.storeGeneration,
+		openedAt: now}
 	x.open = append(x.open, e)
 	return e
 }

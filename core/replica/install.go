@@ -37,6 +37,7 @@ type installer struct {
 	// incoming holds the snapshot chunks imported so far. It is nil if the file is built from the
 	// node's own data.
 	incoming core.Import
+	manifest string      // manifest with which incoming was started
 	branch   core.Branch // branch of the node that sent the latest chunk
 	// awaitingChunk is true while a chunk request is outstanding. This is possible only in the
 	// fetching phase and never while an import job is running.
@@ -201,6 +202,7 @@ func (in *installer) beginImport(now core.Time, m *core.SnapshotChunk) bool {
 		return false
 	}
 	in.incoming = imp
+	in.manifest = string(m.Manifest)
 	in.instance = m.Instance
 	in.progress = transferProgress{advancedAt: now}
 	in.entries, in.totalEntries = imp.Progress()
@@ -359,7 +361,8 @@ func (in *installer) finishInstall(now core.Time, err error) {
 	if rewound {
 		in.r.step(now, core.Rebuild{})
 	}
-	in.r.step(now, core.Installed{Through: through, Setting: in.r.sm.LogState().Setting, Fence: in.r.sm.LogState().Fence})
+	in.r.step(now, core.Installed{Through: through, Setting: in.r.sm.LogState().Setting, Fence: in.r.sm.LogState().Fence,
+		UnverifiedCopy: in.r.sm.UnverifiedCopy()})
 	if fromPeer { // the log already continues from a store that was built from the node's own data
 		in.completed++
 		in.noteTransferProgress(now, in.progress.advancedAt)

@@ -332,6 +332,11 @@ func (i *journalImport) After() ([]byte, bool) {
 	return fmt.Appendf(nil, "%d", len(i.got)-1), false
 }
 
+// A journal computes no digests, so it does not keep the mark of an unverified copy.
+func (j *journal) UnverifiedCopy() bool     { return false }
+func (j *journal) MarkVerified()            {}
+func (i *journalImport) SetUnverified(bool) {}
+
 func (i *journalImport) Progress() (entries, total uint64) { return uint64(len(i.got)), 0 }
 
 func (i *journalImport) Add(chunk []byte) error {

@@ -57,13 +57,17 @@ func (f *feeder) noteOffer(peer core.Seat, to core.Incarnation, through core.Ins
 // snapshotIsFaster reports whether a peer would catch up faster by installing the newest checkpoint
 // than by replaying the log. It returns false if the peer was already offered a snapshot during
 // this catch-up. next holds the first few of the entries that the peer requested.
+//
+// It also returns false while this node's digests are in dispute. A peer that replays the log can decide the
+// dispute, whereas a copy of this store would not count, and the cluster would wait for an operator.
 func (f *feeder) snapshotIsFaster(feed core.Feed, next []core.Entry) bool {
 	newest, _ := f.r.sm.Checkpoints()
 	if len(next) == 0 || feed.From > newest || feed.Through < newest || f.offers[feed.Envelope.To].continuedBy(feed) {
 		return false
 	}
 	skipped := f.replayCost(next, newest)
-	return skipped >= f.r.cfg.MinSkippedBytes && skipped*snapshotSpeedup > f.r.sm.CheckpointBytes()
+	return skipped >= f.r.cfg.MinSkippedBytes && skipped*snapshotSpeedup > f.r.sm.CheckpointBytes() &&
+		f.r.divergence.verdict == core.VerdictNone
 }
 
 // replayCost estimates the cost of replaying the log from the first entry of sample through last.

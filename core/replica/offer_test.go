@@ -133,6 +133,16 @@ func TestReplica_OffersOneSnapshotPerCatchUp(t *testing.T) {
 	require.True(t, offered(2, end, end+1), "a learner has caught up, and fallen behind again")
 }
 
+func TestReplica_ANodeInADisputeSendsItsLogRatherThanASnapshot(t *testing.T) {
+	b, m, away := missing(t, 100)
+	r := b.nodes[m]
+	feed := core.Feed{Envelope: core.Envelope{To: core.Seat(away)}, From: 1, Through: b.status(m).Commit}
+	next := []core.Entry{{Instance: 1}}
+	require.True(t, r.feeder.snapshotIsFaster(feed, next))
+	r.divergence.verdict = core.VerdictUnverified
+	require.False(t, r.feeder.snapshotIsFaster(feed, next))
+}
+
 func TestReplica_OneLargeEntryDoesNotInflateTheReplayCost(t *testing.T) {
 	b, m, _ := missing(t, 20)
 	large := core.Entry{Instance: 1, Value: core.Value(strings.Repeat("x", 1<<20))}

@@ -205,6 +205,7 @@ func restore(cfg Config, d disk.Disk, sm StateMachine, log *tlog.Log, opened *tl
 	cfg.Core.Functions = core.FunctionSetOf(sm.Functions())
 	opened.Restored.Applied = sm.Applied()
 	opened.Restored.Fence = sm.LogState().Fence
+	opened.Restored.UnverifiedCopy = sm.UnverifiedCopy()
 	incidents, err := loadIncidents(d, cfg.Dir)
 	if err != nil {
 		return nil, err

@@ -30,12 +30,15 @@ import (
 //
 // Version 4 is used if Meta.Packed is set. It has the fields of version 3, and flag 2 indicates
 // Meta.TwoTrees.
+//
+// In every version, flag 4 indicates Meta.UnverifiedCopy. Release 0.3.0 ignores that flag.
 const (
 	metaVersion     = 1
 	blobVersion     = 2
 	twoTreesVersion = 3
 	packedVersion   = 4
 	twoTreesFlag    = 2
+	unverifiedFlag  = 4
 	metaState       = 100
 	metaSecond      = 124
 	metaCRC         = PageSize - 4
@@ -79,7 +82,9 @@ type Meta struct {
 	// Installed is set if the state was installed from a snapshot instead of being built from the
 	// local log.
 	Installed bool
-	State     []byte // opaque caller data, at most MaxState bytes
+	// UnverifiedCopy is set if the state descends from a snapshot that no majority has confirmed.
+	UnverifiedCopy bool
+	State          []byte // opaque caller data, at most MaxState bytes
 	// Extra holds up to MaxExtra additional bytes of caller data. Every checkpoint rewrites them to
 	// separate pages.
 	Extra []byte
@@ -132,6 +137,9 @@ func (m *metaPage) encode() []byte {
 	copy(b, metaMagic)
 	if m.Installed {
 		le.PutUint32(b[12:], 1)
+	}
+	if m.UnverifiedCopy {
+		b[12] |= unverifiedFlag
 	}
 	le.PutUint64(b[16:], m.ckpt)
 	le.PutUint64(b[24:], uint64(m.Applied))
@@ -211,6 +219,7 @@ func decodeMeta(b []byte) (metaPage, error) {
 	}
 	m.Applied = core.Instance(le.Uint64(b[24:]))
 	m.Installed = le.Uint32(b[12:])&1 != 0
+	m.UnverifiedCopy = b[12]&unverifiedFlag != 0
 	return m, nil
 }
 
