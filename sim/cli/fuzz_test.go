@@ -90,7 +90,7 @@ func TestFuzzCountsFaultsAndRunsSeedsTwice(t *testing.T) {
 	require.Regexp(t, `^fuzz profile=smoke `+counts+` events=\d+ virtual=\d+\.\d+s failures=0 uncovered=skipped `, lastLine(out))
 	require.Equal(t, 5, strings.Count(out, "\n"), "a short passing run prints five lines")
 	require.Regexp(t, `\nruns per exception: .* lost-records=[1-9]`, out)
-	require.Regexp(t, `\ndisks and members: wipe=[1-9].* readmitted=[1-9].* replace=[1-9]`, out)
+	require.Regexp(t, `\ndisks and members: wipe=[1-9].* add=[1-9].* replace=[1-9]`, out)
 	require.Contains(t, errs, "--from 1,")
 }
 

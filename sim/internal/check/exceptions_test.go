@@ -452,16 +452,21 @@ func corruptText(n *cluster.Node, path, text string) {
 	n.MarkCorrupted(false)
 }
 
-// A diverged snapshot ends the run in a cluster of three. A cluster of five must repair both stores.
-func TestExceptions_ADivergedSnapshotEndsTheRunOnlyWithoutACorrectQuorum(t *testing.T) {
+// A marked copy of a diverged store does not end the run. A cluster of three may then wait for an operator, but
+// a cluster of five must repair both stores.
+func TestExceptions_ADivergedSnapshotIsExcusedOnlyWithoutACorrectQuorum(t *testing.T) {
 	for _, nodes := range []int{3, 5} {
 		s := newStage(stage.Options(nodes))
 		followers := s.Others(s.Boot())
 		s.WriteMany(5)
 		s.Wait(10)
 		followers[0].Diverged = true
-		followers[1].InheritDivergence()
+		followers[1].InheritDivergence(true)
 		require.True(t, followers[1].Diverged)
+		require.False(t, s.Done)
+		require.Equal(t, nodes == 3, s.DisputeUndecidable())
+		s.Opts.OldVersion = 1
+		followers[1].InheritDivergence(false)
 		require.Equal(t, nodes == 3, s.Done)
 		require.Equal(t, nodes == 3, s.Exceptions[exception.DivergedMajority.Name] > 0)
 	}

@@ -463,10 +463,13 @@ func (l *liveness) silentlyStalled() string {
 
 // expired ends a run in which the cluster has not converged by the deadline. The run fails, unless
 // the faults destroyed more data than the cluster can repair. Even then, a node that lags behind a
-// working cluster must report why.
+// working cluster must report why. The run also passes if only an operator can identify a diverged store.
 func (l *liveness) expired(missing, stalled string) {
 	w := l.W
 	switch {
+	case w.Exceptions.Waive(exception.DivergedMajority, w.DisputeUndecidable()):
+		w.TraceCluster(trace.World, -1, "the run ends, because the digests cannot show which store is correct")
+		w.Done = true
 	case !w.Budget.Exceeded && missing != "":
 		w.FailAndEnd("liveness", "the cluster did not recover within %d lease periods after the last fault: %s",
 			livenessBound, missing)

@@ -88,17 +88,33 @@ func (n *Node) noteExport(e core.Export) {
 	}
 }
 
-// InheritDivergence records that the node is about to replace its store with a diverged snapshot. The run
-// ends if too few correct stores are left, because the diverged ones could then outvote them.
-func (n *Node) InheritDivergence() {
+// InheritDivergence records that the node is about to replace its store with a diverged snapshot. marked
+// is true if the new store is marked as an unverified copy.
+//
+// The run ends if no voter has a correct store anymore. It also ends if an older protocol version may have
+// omitted the mark, and the diverged stores could therefore outvote the correct ones.
+func (n *Node) InheritDivergence(marked bool) {
 	w := n.W
 	n.Diverged = true
 	w.Line(trace.Disk, n.Id(), "diverges: installs the snapshot of a diverged store")
-	outvoted := !w.Budget.Recoverable(w.Budget.Unavailable(), n, LosesNothing)
-	if w.Exceptions.Waive(exception.DivergedMajority, outvoted) {
+	outvoted := !marked && w.Opts.OldVersion > 0 && !w.Budget.Recoverable(w.Budget.Unavailable(), n, LosesNothing)
+	if w.Exceptions.Waive(exception.DivergedMajority, outvoted || w.Voters()&^w.Budget.Diverged() == 0) {
 		w.TraceCluster(trace.World, -1, "the run ends, because too few correct stores are left")
 		w.Done = true
 	}
+}
+
+// DisputeUndecidable reports whether a store has diverged, and too few correct stores count in the comparison
+// of digests to outvote it. A permanently faulty node may be unable to take part. The cluster must then wait
+// for an operator.
+func (w *World) DisputeUndecidable() bool {
+	out := w.Budget.Unavailable()
+	for _, n := range w.Nodes {
+		if n.Excluded || n.Machine != nil && n.Machine.UnverifiedCopy() {
+			out = out.With(n.Seat)
+		}
+	}
+	return w.Budget.Diverged() != 0 && !w.Budget.Viable(out)
 }
 
 // RecheckDivergence updates n.Diverged after a restart. The recovered store may be correct again,

@@ -98,14 +98,14 @@ func (m *machine) Import(manifest []byte) (core.Import, error) {
 	if err != nil {
 		return nil, err
 	}
-	return watchedImport{i, m.n, slices.Contains(m.n.W.divergedManifests, string(manifest))}, nil
+	return &watchedImport{Import: i, n: m.n, diverged: slices.Contains(m.n.W.divergedManifests, string(manifest))}, nil
 }
 
 // Adopt implements core.StateMachine.
 func (m *machine) Adopt(i core.Incoming) error {
-	snapshot, fromPeer := i.(watchedImport)
+	snapshot, fromPeer := i.(*watchedImport)
 	m.OwnData = !fromPeer
-	m.inherited = snapshot.diverged
+	m.inherited = fromPeer && snapshot.diverged
 	if fromPeer {
 		i = snapshot.Import
 	}
@@ -129,14 +129,21 @@ type watchedImport struct {
 	core.Import
 	n        *Node
 	diverged bool // the snapshot is that of a diverged store
+	marked   bool // the new store will be marked as an unverified copy
+}
+
+// SetUnverified implements core.Import.
+func (i *watchedImport) SetUnverified(unverified bool) {
+	i.marked = unverified
+	i.Import.SetUnverified(unverified)
 }
 
 // Finish implements core.Import.
-func (i watchedImport) Finish() error {
+func (i *watchedImport) Finish() error {
 	i.n.joinBranchOfSnapshot()
 	i.n.W.Checks.FinishingImport(i.n)
 	if i.diverged {
-		i.n.InheritDivergence()
+		i.n.InheritDivergence(i.marked)
 	}
 	return i.Import.Finish()
 }

@@ -166,8 +166,9 @@ var (
 		Name:   "diverged-majority",
 		Checks: []string{"same-state", "liveness"},
 		Rule:   "The cluster repairs a diverged store. The run ends instead.",
-		Period: "Once a peer has installed the diverged snapshot, if the correct stores no longer form a quorum.",
-		Reason: "Stores with the same error can outvote the correct ones when the digests are compared.",
+		Period: "At the deadline for recovery, if the correct stores form no quorum without unverified copies. Earlier " +
+			"only if every voter has the diverged state, or if a run with older binaries has not marked its copy.",
+		Reason: "A store and its copy are no evidence against a third store, so the nodes stop and wait for an operator.",
 	})
 	DiscardedStore = define(Exception{
 		Name:   "discarded-store",

@@ -28,8 +28,8 @@ func disasterScenarios() []Scenario {
 		{Name: "stale-pair", About: "one rolled-back voter and a voter that was replaced accept updates: all nodes stop when they meet, and the operator keeps the other history",
 			script: runStalePair, opts: spares(1)},
 		{Name: "merely-ahead", About: "a rolled-back majority learns the lost updates from the third node, and no files are set aside", script: runMerelyAhead},
-		{Name: "outrun", About: "like merely-ahead, but the rolled-back nodes reach each other, and no rejection of the third node arrives in time",
-			Bug: "campaigns-behind", script: runOutrun},
+		{Name: "distant-voter", About: "like merely-ahead, but the rolled-back nodes reach each other, and no rejection of the third node arrives in time",
+			Bug: "campaigns-behind", script: runDistantVoter},
 		{Name: "rollback-detected", About: "the former master reveals the rollback of both other disks: a recovery from its files loses nothing", script: runRollbackDetected},
 		{Name: "recover", About: "two of three disks are replaced, three times: the running empty nodes join the recovered cluster, which has every update", script: runRecover},
 		{Name: "recover-alone", About: "a recovered node waits while the other voters are down, and serves once the operator says that they are gone",
@@ -152,9 +152,9 @@ func runMerelyAhead(s *stage.Stage) string {
 	return metrics
 }
 
-// runOutrun drops the responses that would stop a campaign. Only the responses to the probes of the starting
+// runDistantVoter drops the responses that would stop a campaign. Only the responses to the probes of the starting
 // nodes show them that they are behind.
-func runOutrun(s *stage.Stage) string {
+func runDistantVoter(s *stage.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""

@@ -57,6 +57,13 @@ func storeScenarios() []Scenario {
 			}},
 		{Name: "divergence", About: "a node whose store has diverged is detected by its digest, stops serving, keeps the diverged file and installs a snapshot",
 			Bug: "marks-not-compared", script: runDivergence, opts: short},
+		{Name: "diverged-copy", About: "a diverged node and a copy of its store do not outvote the correct node, even after a restart: all three stop serving",
+			Bug: "copy-outvotes", script: runDivergedCopy, opts: func(o *config.Options) {
+				short(o)
+				o.Period = 1
+			}},
+		{Name: "verified-copy", About: "a store from an unconfirmed snapshot counts again once a majority agrees with it, and helps to repair a diverged node",
+			Bug: "copy-never-verified", script: runVerifiedCopy, opts: short},
 		{Name: "read-only", About: "a read-only node refuses every update and serves reads",
 			Bug: "read-only-ignored", script: runReadOnly, opts: func(o *config.Options) { o.Nodes = 1 }},
 	}
@@ -257,7 +264,11 @@ func runDivergence(s *stage.Stage) string {
 		return ""
 	}
 	s.WriteMany(30)
-	odd := s.Others(m)[0]
+	return divergeAndRepair(s, s.Others(m)[0])
+}
+
+// divergeAndRepair makes the store of odd diverge, and waits until the cluster has repaired it.
+func divergeAndRepair(s *stage.Stage, odd *cluster.Node) string {
 	odd.WillDiverge = true
 	wr := s.Writer(1, 0)
 	s.Until("the store diverges", 10, func() bool { return odd.Diverged })
@@ -285,6 +296,68 @@ func runDivergence(s *stage.Stage) string {
 	}
 	s.Converge()
 	return fmt.Sprintf("digests_compared=%d evidence=%s found_and_rebuilt_in=%s", compared, evidence, cluster.FormatTime(took))
+}
+
+// runDivergedCopy lets a node install the snapshot of a diverged store while the only correct node is down.
+func runDivergedCopy(s *stage.Stage) string {
+	odd := s.Boot()
+	if odd == nil {
+		return ""
+	}
+	correct := s.Others(odd)[0]
+	away := s.Others(odd)[1]
+	s.LeaveBehind(away)
+	odd.WillDiverge = true
+	s.Write(odd, nil)
+	s.Until("the two stores differ", 100, func() bool { return s.Status(odd).Verdict == core.VerdictUnverified })
+	s.Crash(correct)
+	s.StartNode(away)
+	s.Until("the diverged store is copied", 100, func() bool { return away.Diverged && away.IsRunning() && away.Machine.Installed() })
+	s.Crash(away)
+	s.StartNode(away)
+	s.StartNode(correct)
+	s.Wait(200)
+	if !s.OK() {
+		return ""
+	}
+	if correct.Diverged || s.Status(correct).Diverged > 0 {
+		s.Failf("n%d has given up the only correct store", correct.Seat)
+	}
+	for _, n := range s.Nodes {
+		if verdict := s.Status(n).Verdict; verdict != core.VerdictUnverified {
+			s.Failf("the verdict of n%d is %v, although the dispute cannot be decided", n.Seat, verdict)
+		}
+	}
+	s.Converge()
+	return fmt.Sprintf("diverged=n%d copy=n%d correct=n%d", odd.Seat, away.Seat, correct.Seat)
+}
+
+// runVerifiedCopy lets a node install a snapshot whose source has restarted, and so has forgotten that the
+// third node agrees with it. The copy is verified when the third node returns.
+func runVerifiedCopy(s *stage.Stage) string {
+	m := s.Boot()
+	if m == nil {
+		return ""
+	}
+	third := s.Others(m)[0]
+	away := s.Others(m)[1]
+	s.LeaveBehind(away)
+	s.Crash(third)
+	s.Crash(m)
+	s.StartNode(m)
+	s.StartNode(away)
+	s.Until("an unverified copy is installed", 100, func() bool { return away.IsRunning() && away.Machine.UnverifiedCopy() })
+	s.Master(40)
+	s.WriteMany(3)
+	if s.OK() && !away.Machine.UnverifiedCopy() {
+		s.Failf("the source of a snapshot has verified the copy on its own")
+	}
+	s.StartNode(third)
+	s.Until("the copy is verified", 400, func() bool { return !away.Machine.UnverifiedCopy() })
+	if !s.OK() {
+		return ""
+	}
+	return divergeAndRepair(s, third)
 }
 
 // runReadOnly writes data to a single-node cluster and restarts the node in read-only mode.

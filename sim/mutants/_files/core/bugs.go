@@ -87,7 +87,7 @@ var (
 	BugOutdatedNoticeBelieved = bug("outdated-notice-believed", "test TestBranch_AMemberThatHasMissedARemovalDoesNotStopTheCluster", "", "a removed node stops the cluster through a member that has missed its removal")
 	BugFoundsAlone            = bug("founds-alone", "scenario recover-alone", "one-history", "a recovered node elects itself before a majority of the former voters has joined it")
 	BugSiblingIgnored         = bug("sibling-ignored", "test TestFounding_ASiblingStopsANodeOnlyIfItHasHadAMaster", "", "two clusters that were recovered from the same one keep serving after they have met")
-	BugCampaignsBehind        = bug("campaigns-behind", "scenario outrun", "", "a starting voter campaigns without the entries that its peers have reported")
+	BugCampaignsBehind        = bug("campaigns-behind", "scenario distant-voter", "", "a starting voter campaigns without the entries that its peers have reported")
 	BugOldMemberNotFenced     = bug("old-member-not-fenced", "scenario old-majority", "", "a member of a replaced cluster ignores the news of the recovery")
 	BugFencingNotDurable      = bug("fencing-not-durable", "test TestRecovery_OldMembersBecomeObsoleteDurablyAndNotifyTheirPeers", "", "a fenced node votes again after a restart")
 	BugNoWaitAtStart          = bug("no-wait-at-start", "test TestRecovery_AnOldMajorityWaitsForASlowSurvivor", "", "a starting voter votes without waiting for the other voters")
@@ -141,6 +141,8 @@ var (
 	BugPacksCommittedEarly   = bug("packs-committed-early", "tree --from 5 --histories 1", "", "a checkpoint commits the states of its packs before it is durable, so a retry after a full disk starts from wrong states")
 	BugTestAndSetBlind       = bug("test-and-set-blind", "seed 3", "linearizable", "test-and-set writes the new value even if the comparison fails")
 	BugMarksNotCompared      = bug("marks-not-compared", "scenario divergence", "", "nodes exchange state digests but never compare them")
+	BugCopyOutvotes          = bug("copy-outvotes", "scenario diverged-copy", "", "a store from an unconfirmed snapshot counts in the comparison of digests")
+	BugCopyNeverVerified     = bug("copy-never-verified", "scenario verified-copy", "", "a store from an unconfirmed snapshot never counts again")
 
 	// Client requests.
 	BugAnswersOtherValue = bug("answers-other-value", "scenario same-lock", "", "a client receives the result of another client's update that was chosen at the same instance")
