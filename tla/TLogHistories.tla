@@ -1,24 +1,27 @@
 ---------------------------- MODULE TLogHistories ----------------------------
 (*************************************************************************************************)
-(* Conflicting histories after a rollback. Any disk may return to an earlier state, so two       *)
-(* majorities can commit different values at one instance. A node that has proof of such a       *)
-(* conflict stops durably, and its notices stop the other members. No node discards a history.   *)
+(* Conflicting histories after a rollback (core/branch.go). Any disk may return to an earlier    *)
+(* state, so two majorities can commit different values at one instance. A node that has proof   *)
+(* of such a conflict stops durably, and its notices stop the other members. No node discards a  *)
+(* history.                                                                                      *)
 (*                                                                                               *)
 (* The machines of removed members are often left behind with old disks, and they must not stop  *)
 (* the cluster. Three exceptions limit their effect:                                             *)
 (*                                                                                               *)
 (* - A node ignores the proofs and notices of the nodes that its own history has removed.        *)
 (*                                                                                               *)
-(* - A node does not stop while it catches up with newer voters that a peer has reported,        *)
-(*   because the entries that it lacks may remove the sender of the proof.                       *)
+(* - A node without a vote does not stop while its log is empty or a peer has reported newer     *)
+(*   voters, because the entries that it lacks may remove the sender of the proof. This          *)
+(*   exception does not expire, and it never applies to a voter.                                 *)
 (*                                                                                               *)
 (* - A node whose history has removed a member ignores the notice of a sender that has not       *)
 (*   committed the node's membership entry, because that sender may have believed the removed    *)
 (*   member.                                                                                     *)
 (*                                                                                               *)
 (* Paxos is one atomic step, in which a majority with equal logs appends one value. A message    *)
-(* describes the current state of its sender, and any node can reach any other. TLogStartup      *)
-(* covers the elections after a rollback, and TLogFounding covers the recovery after a stop.     *)
+(* describes the current state of its sender, and every pair of nodes exchanges messages. Each   *)
+(* node keeps one name and one disk. TLogStartup covers the elections after a rollback, and      *)
+(* TLogFounding covers the recovery after a stop.                                                *)
 (*************************************************************************************************)
 EXTENDS Integers, Sequences, FiniteSets
 
@@ -33,21 +36,22 @@ CONSTANTS Node,
 
 Has(x) == x \in Bug
 MaxOf(S) == CHOOSE x \in S : \A y \in S : y <= x
-None == 0
 
 VARIABLES log,         \* the committed entries of each node
-          cause,       \* None while a node runs, and then the peer whose conflicting history led
-                       \* to its stop. The code records only the stop.
-          reported,    \* the history up to a newer membership entry that a peer has reported, or
-                       \* <<>>. The code keeps only the instance of that entry.
+          stopped,     \* the nodes that have stopped durably
+          blamed,      \* the removable nodes whose proofs and notices have led to the stop of
+                       \* each node. The code records only the stop.
+          reported,    \* the history up to the newest voters that a peer has reported, or <<>> if
+                       \* the node has those. The code keeps only their epoch (newestEpoch).
           chosen,      \* every history that a majority has chosen
           values,      \* number of values chosen so far
           rollbacks    \* number of rollbacks so far
-vars == <<log, cause, reported, chosen, values, rollbacks>>
+vars == <<log, stopped, blamed, reported, chosen, values, rollbacks>>
 
 Init ==
   /\ log = [n \in Node |-> <<>>]
-  /\ cause = [n \in Node |-> None]
+  /\ stopped = {}
+  /\ blamed = [n \in Node |-> {}]
   /\ reported = [n \in Node |-> <<>>]
   /\ chosen = {<<>>}
   /\ values = 0
@@ -65,8 +69,11 @@ Voters(h) == IF Changes(h) = {} THEN FirstVoters ELSE h[Since(h)].voters
 \* The nodes that history h has removed (Excludes). A removed member ID never returns.
 Removed(h) == (FirstVoters \cup UNION {h[i].voters : i \in DOMAIN h}) \ Voters(h)
 
+Removable == {n \in Node : \E v \in OtherVoters : n \notin v}
+
 Prefix(h, g) == Len(h) <= Len(g) /\ h = SubSeq(g, 1, Len(h))
-Running(n) == cause[n] = None
+Running(n) == n \notin stopped
+Votes(n) == n \in Voters(log[n])
 
 \* The nodes q are a majority of the voters of history h, and can extend it.
 Serves(q, h) ==
@@ -76,13 +83,10 @@ Serves(q, h) ==
 
 Writable(h) == Serves({n \in Voters(h) : Running(n) /\ log[n] = h}, h)
 
-\* A comparison of the two histories finds no conflict (conflictWith).
+\* A comparison of the two histories finds no conflict (provesConflict).
 Agree(h, g) ==
   LET k == IF Len(h) < Len(g) THEN Len(h) ELSE Len(g)
   IN IF WholePrefix THEN SubSeq(h, 1, k) = SubSeq(g, 1, k) ELSE k > 0 => h[k] = g[k]
-
-\* Node n processes the messages of m (handleSuccession, acceptsBranch).
-Listens(n, m) == Running(n) /\ (m \notin Removed(log[n]) \/ Has("removed-believed"))
 
 ------------------------------------------------------------------------------
 \* The values that may follow history h. A rolled-back disk may still hold a value of another
@@ -92,10 +96,10 @@ Proposals(h) ==
       old == {g[Len(h) + 1] : g \in {g \in chosen : Len(g) > Len(h)}}
   IN {v \in new \cup old : v.voters \cap Removed(h) = {}}
 
-\* The nodes q commit history h. A report is dropped once the node has reached its instance.
+\* The nodes q commit history h. A report is dropped once the voters of the node are as new.
 Extend(q, h) ==
   /\ log' = [n \in Node |-> IF n \in q THEN h ELSE log[n]]
-  /\ reported' = [n \in Node |-> IF n \in q /\ Len(h) >= Len(reported[n]) THEN <<>> ELSE reported[n]]
+  /\ reported' = [n \in Node |-> IF n \in q /\ Since(h) >= Len(reported[n]) THEN <<>> ELSE reported[n]]
 
 \* The majority q chooses and commits one value (advanceCommit, learnCommit).
 Choose(q) ==
@@ -106,11 +110,12 @@ Choose(q) ==
        /\ Extend(q, Append(h, v))
        /\ chosen' = chosen \cup {Append(h, v)}
   /\ values' = values + 1
-  /\ UNCHANGED <<cause, rollbacks>>
+  /\ UNCHANGED <<stopped, blamed, rollbacks>>
 
-\* A stopped node sends no entries.
+\* A stopped node sends no entries. A removed node is a possible source, because a node without a
+\* master may depend on it (mayNeedRemoved).
 CanFetch(n, m) ==
-  /\ Listens(n, m)
+  /\ Running(n)
   /\ Running(m)
   /\ Len(log[n]) < Len(log[m])
   /\ Agree(log[n], log[m])
@@ -119,53 +124,52 @@ CanFetch(n, m) ==
 Fetch(n, m) ==
   /\ CanFetch(n, m)
   /\ Extend({n}, Append(log[n], log[m][Len(log[n]) + 1]))
-  /\ UNCHANGED <<cause, chosen, values, rollbacks>>
+  /\ UNCHANGED <<stopped, blamed, chosen, values, rollbacks>>
 
-\* A message from m shows that the membership of n is outdated. The report of a stopped peer must
-\* not count. That peer sends no entries, so each of its notices would excuse n from stopping.
-ReportsNewer(n, m) ==
-  /\ Running(m) \/ Has("stopped-peer-reports")
-  /\ Since(log[m]) > Len(log[n])
-  /\ Agree(log[n], log[m])
-
-\* Node n records the report of newer voters (acceptsBranch).
+\* Node n learns that m has newer voters (noteEpoch). The probes of a stopped node report them too.
+\* A restart erases the report, which leads to no state that omitting this step does not reach.
 NoteNewer(n, m) ==
-  /\ Listens(n, m)
-  /\ ReportsNewer(n, m)
-  /\ reported[n] = <<>>
+  /\ Running(n)
+  /\ Agree(log[n], log[m])
+  /\ Since(log[m]) > MaxOf({Since(log[n]), Len(reported[n])})
   /\ reported' = [reported EXCEPT ![n] = SubSeq(log[m], 1, Since(log[m]))]
-  /\ UNCHANGED <<log, cause, chosen, values, rollbacks>>
+  /\ UNCHANGED <<log, stopped, blamed, chosen, values, rollbacks>>
 
-\* A report must expire (stopForConflict). Its sender may have stopped or been rolled back since,
-\* and a node that can never catch up would otherwise never stop.
-CanExpire(n) == Running(n) /\ reported[n] # <<>> /\ ~Has("report-never-expires")
+\* Node n has proof of a conflict with m, and believes it (onConflict).
+BelievesProof(n, m) ==
+  /\ ~Agree(log[n], log[m])
+  /\ m \notin Removed(log[n]) \/ Has("removed-stops")
+  /\ ~Has("conflict-ignored")
 
-ExpireReport(n) ==
-  /\ CanExpire(n)
-  /\ reported' = [reported EXCEPT ![n] = <<>>]
-  /\ UNCHANGED <<log, cause, chosen, values, rollbacks>>
-
-\* Node n postpones a stop because it knows that its membership is outdated (stopForConflict).
-Postpones(n, m) == (reported[n] # <<>> \/ ReportsNewer(n, m)) /\ ~Has("outdated-stops")
-
-\* Node n believes the notice of the stopped node m (noteRecovery).
+\* Node n believes the notice of the stopped node m (handleSuccession, onConflictNotice).
 BelievesNotice(n, m) ==
   /\ ~Running(m)
+  /\ m \notin Removed(log[n])
   /\ ~Has("notice-ignored")
   /\ \/ Removed(log[n]) = {}
      \/ Len(log[m]) >= Since(log[n])
-     \/ Has("lagging-notice-believed")
+     \/ Has("outdated-notice-believed")
+
+\* Node n has no vote and may lack changes of the members, so it keeps running (stopForConflict).
+\* A voter must not do so. The peer that has reported the changes may have stopped since, and the
+\* voter would then help to extend its history forever.
+Defers(n) ==
+  /\ \/ ~Votes(n) /\ (log[n] = <<>> \/ reported[n] # <<>>)
+     \/ Has("voter-defers") /\ reported[n] # <<>>
+  /\ ~Has("empty-node-stops")
 
 MustStop(n, m) ==
-  /\ Listens(n, m)
-  /\ ~Agree(log[n], log[m]) \/ BelievesNotice(n, m)
-  /\ ~Postpones(n, m)
+  /\ Running(n)
+  /\ BelievesProof(n, m) \/ BelievesNotice(n, m)
+  /\ ~Defers(n)
   /\ ~Has("history-yields")
 
 \* Node n stops on its own proof of a conflict with m, or on a notice from m (stopForConflict).
 Stop(n, m) ==
+  LET sources == IF BelievesProof(n, m) THEN {m} ELSE {m} \cup blamed[m] IN
   /\ MustStop(n, m)
-  /\ cause' = [cause EXCEPT ![n] = IF Agree(log[n], log[m]) THEN cause[m] ELSE m]
+  /\ stopped' = stopped \cup {n}
+  /\ blamed' = [blamed EXCEPT ![n] = sources \cap Removable]
   /\ UNCHANGED <<log, reported, chosen, values, rollbacks>>
 
 \* The policy of release 0.3.0, which is now an injected bug: a node without a master adopts a
@@ -175,7 +179,7 @@ CanYield(n, m) == Has("history-yields") /\ ~Agree(log[n], log[m]) /\ Writable(lo
 Yield(n, m) ==
   /\ CanYield(n, m)
   /\ Extend({n}, log[m])
-  /\ UNCHANGED <<cause, chosen, values, rollbacks>>
+  /\ UNCHANGED <<stopped, blamed, chosen, values, rollbacks>>
 
 \* The disk of node n returns to an earlier state, which also erases the record of a stop.
 RollBack(n) ==
@@ -184,28 +188,27 @@ RollBack(n) ==
   /\ \E k \in 0..Len(log[n]) :
        /\ k < Len(log[n]) \/ ~Running(n)
        /\ log' = [log EXCEPT ![n] = SubSeq(@, 1, k)]
-  /\ cause' = [cause EXCEPT ![n] = None]
+  /\ stopped' = stopped \ {n}
+  /\ blamed' = [blamed EXCEPT ![n] = {}]
   /\ reported' = [reported EXCEPT ![n] = <<>>]
   /\ rollbacks' = rollbacks + 1
   /\ UNCHANGED <<chosen, values>>
 
 Next ==
   \/ \E q \in SUBSET Node \ {{}} : Choose(q)
-  \/ \E n \in Node : ExpireReport(n) \/ RollBack(n)
+  \/ \E n \in Node : RollBack(n)
   \/ \E n \in Node : \E m \in Node \ {n} : Fetch(n, m) \/ NoteNewer(n, m) \/ Stop(n, m) \/ Yield(n, m)
 
 Spec == Init /\ [][Next]_vars
 
 ------------------------------------------------------------------------------
-\* All nodes have exchanged messages and all timers have expired, so only a new value or a rollback
-\* changes a log or stops a node. In release 0.3.0, a node that follows a master does not yield.
+\* All nodes have exchanged messages, so only a new value or a rollback changes a log or stops a
+\* node. In release 0.3.0, a node that follows a master does not yield.
 Settled ==
-  \A n \in Node :
-    /\ ~CanExpire(n)
-    /\ \A m \in Node \ {n} :
-         /\ ~CanFetch(n, m)
-         /\ ~MustStop(n, m)
-         /\ CanYield(n, m) => Writable(log[n])
+  \A n \in Node : \A m \in Node \ {n} :
+    /\ ~CanFetch(n, m)
+    /\ ~MustStop(n, m)
+    /\ CanYield(n, m) => Writable(log[n])
 
 WritableLogs == {h \in {log[n] : n \in Node} : Writable(h)}
 
@@ -224,24 +227,36 @@ OneWriter == Settled => Cardinality(WritableLogs) <= 1
 \* That history contains every entry that one of its voters has committed.
 NoKnownLoss == Settled => \A h \in WritableLogs : \A n \in Voters(h) : Prefix(log[n], h)
 
-\* The conflicting history of a removed node never stops a node that has committed the removal or
-\* holds a report of it, neither directly nor through the notices of other nodes.
-RemovedStopsNobody == \A n \in Node : cause[n] \notin Removed(log[n]) \cup Removed(reported[n])
+\* A removed node never stops a node that has committed the removal, neither directly nor through
+\* the notices of other nodes.
+RemovedStopsNobody == \A n \in Node : blamed[n] \cap Removed(log[n]) = {}
 
-\* A stop reaches every node whose history has removed no member.
+\* Nor does it stop a node without a vote that is empty or holds a report of the removal.
+JoinerKeepsRunning ==
+  \A n \in stopped : Votes(n) \/ (log[n] # <<>> /\ blamed[n] \cap Removed(reported[n]) = {})
+
+\* A stop reaches every voter whose history has removed no member.
 StopSpreads ==
-  Settled => \A n, m \in Node : Removed(log[n]) = {} /\ ~Running(m) => ~Running(n)
+  Settled /\ stopped # {} => \A n \in Node : Votes(n) /\ Removed(log[n]) = {} => ~Running(n)
 
 ------------------------------------------------------------------------------
 \* Violated when a conflict has stopped every node.
 NeverAllStopped == \E n \in Node : Running(n)
 
-\* Violated when a history keeps accepting updates although a removed node has stopped one of its
-\* voters. That voter had not learned of the removal, and it stays stopped.
-NeverOutlivesNotice ==
-  ~(Settled /\ \E h \in WritableLogs : \E n \in Voters(h) : cause[n] \in Removed(h))
-
 \* The remaining properties are violated by the known limits of the rules.
+
+\* Violated when a history keeps accepting updates although a removed node has stopped one of its
+\* voters. That voter had not committed the removal, and it stays stopped.
+NeverOutlivesNotice ==
+  ~(Settled /\ \E h \in WritableLogs : \E n \in Voters(h) : blamed[n] \cap Removed(h) # {})
+
+\* Violated when a removed node stops a voter that is already fetching the entry that removes it.
+NeverStoppedWhileFetching == \A n \in Node : blamed[n] \cap Removed(reported[n]) = {}
+
+\* Violated when a node without a vote keeps running with committed entries after all other nodes
+\* have stopped. It waits for changes of the members that no stopped node sends.
+NeverLeftRunning ==
+  ~(Settled /\ \E n \in Node : stopped = Node \ {n} /\ log[n] # <<>> /\ Removed(log[n]) = {})
 
 \* Violated when two histories keep accepting updates, because each has removed the other's voters.
 NeverTwoWriters == OneWriter
