@@ -173,7 +173,7 @@ func (n *Node) onMismatch(f Feed) {
 //
 // A node without a vote keeps running while it lacks changes of the members, because the evidence may come
 // from a node that those changes have removed. Such a node would otherwise stop every empty node that joins.
-// Stopped nodes keep sending their evidence, so a true conflict still takes effect after the catch-up.
+// A true conflict takes effect after the catch-up, or never if every node that has the changes has stopped.
 func (n *Node) stopForConflict(peers SeatSet) {
 	lacksChanges := n.identity.genesis == nil || n.learner.commit == 0 || n.members.Epoch < n.members.newestEpoch
 	if n.identity.member == 0 && lacksChanges && !n.Obsolete() {
