@@ -1,6 +1,9 @@
 package core
 
-import "bytes"
+import (
+	"bytes"
+	"slices"
+)
 
 // This file keeps the branches of the log apart. A branch is one sequence of chosen values, and
 // messages for operators call it a "history".
@@ -146,12 +149,11 @@ func (n *Node) provesConflict(env *Envelope) bool {
 // onConflict handles a message that proves a conflict. If the message cannot stop this node, the response
 // contains this node's Branch, which can stop the sender.
 //
-// A removed node is not believed. It could otherwise stop the cluster at any time, by forging a message or
-// by starting from an old copy of its disk. Neither is a sender that has not been in contact with this disk.
+// The message counts only if it is addressed to this disk, like a notice (see succession.go).
 func (n *Node) onConflict(env *Envelope) {
 	n.countRefusal(RefusedConflict)
 	switch {
-	case n.Excludes(env.From):
+	case n.hasLeft(env.From, env.FromInc):
 		n.sendRemoval(env)
 	case env.ToInc != n.cfg.Incarnation:
 		n.replyWithIdentity(env)
@@ -160,10 +162,17 @@ func (n *Node) onConflict(env *Envelope) {
 	}
 }
 
+// hasLeft reports whether the cluster has removed the given peer or has replaced that disk. Its evidence of a
+// conflict does not count. It could otherwise stop the cluster at any time, by starting from an old image or by
+// forging a message.
+func (n *Node) hasLeft(peer Seat, disk Incarnation) bool {
+	return n.Excludes(peer) || slices.Contains(n.members.Retired, disk)
+}
+
 // onMismatch handles the host's finding that a peer's last chosen value differs from the log.
 func (n *Node) onMismatch(f Feed) {
 	n.countRefusal(RefusedConflict)
-	if peer := f.Envelope.To; !n.Excludes(peer) {
+	if peer := f.Envelope.To; !n.hasLeft(peer, f.Envelope.ToInc) {
 		n.stopForConflict(SeatSet(0).With(peer))
 	}
 }
@@ -188,7 +197,8 @@ func (n *Node) stopForConflict(peers SeatSet) {
 // A member that has missed a removal may have believed the removed node, so its report does not count. If its
 // own branch conflicts, provesConflict has already found that.
 func (n *Node) onConflictNotice(env *Envelope) {
-	if env.Branch.Commit >= n.members.Instance || n.members.removals() == 0 {
+	informed := env.Branch.Commit >= n.members.Instance || len(n.members.Retired) == 0
+	if informed && !n.hasLeft(env.From, env.FromInc) {
 		n.stopForConflict(0)
 	}
 }

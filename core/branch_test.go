@@ -218,6 +218,24 @@ func TestBranch_RemovedNodesStopOnlyThemselves(t *testing.T) {
 	require.Equal(t, []string{"a", "b"}, c.stopped())
 }
 
+func TestBranch_AReplacedDiskStopsNoMember(t *testing.T) {
+	c := bootstrapped(t, "a b c")
+	old := c.hosts[0].cfg.Incarnation
+	c.newDisk(c.hosts[0])
+	c.votesAs(c.hosts[0], 4)
+	h := c.hosts[1]
+	for _, env := range []Envelope{
+		{Msg: &Probe{}, Branch: branchOf([]uint32{99})},
+		{Msg: &Obsolete{HasExtraUpdates: true}, Branch: h.node.Branch()},
+	} {
+		env.From, env.FromInc = h.node.SeatOf("a"), old
+		env.To, env.ToInc = h.cfg.Self, h.cfg.Incarnation
+		env.Cluster = h.node.Cluster()
+		c.step(h, Deliver{env})
+		require.False(t, h.node.Obsolete(), "%T", env.Msg)
+	}
+}
+
 func TestBranch_AMemberThatHasMissedARemovalDoesNotStopTheCluster(t *testing.T) {
 	c := bootstrapped(t, "a b c d e")
 	f := c.followers()

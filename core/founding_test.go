@@ -110,3 +110,16 @@ func TestFounding_AStoppedSiblingDoesNotStopTheNextRecovery(t *testing.T) {
 	require.Equal(t, []string{"b"}, c.stopped())
 	c.update()
 }
+
+func TestFounding_ASiblingStopsEvenIfTheOtherClusterHasRemovedItsNode(t *testing.T) {
+	c := bootstrapped(t, "a b c")
+	c.stopAll()
+	c.recoverOn(c.hosts[0], Recovery{})
+	c.newDisk(c.hosts[2])
+	c.run(10 * testLease)
+	c.must(MemberOpRemove, "b", "")
+	c.recoverOn(c.hosts[1], Recovery{Alone: true})
+	c.run(3 * testLease)
+	require.Equal(t, []string{"b"}, c.stopped())
+	c.update()
+}

@@ -26,14 +26,15 @@ func (m Membership) WasRemoved(name string) bool {
 	return slices.Contains(m.Retired, removedName(name)) && m.Find(name) == nil
 }
 
-// removals returns the number of removed names that m records. At maxRetired, older names may be missing.
-func (m Membership) removals() (names int) {
+// mayHaveForgottenRemovals reports whether the list of removed names is full.
+func (m Membership) mayHaveForgottenRemovals() bool {
+	names := 0
 	for _, entry := range m.Retired {
 		if isRemovedName(entry) {
 			names++
 		}
 	}
-	return names
+	return names >= maxRetired
 }
 
 // Excludes reports whether the given node must not receive any data, because it was removed from
@@ -48,7 +49,7 @@ func (n *Node) Excludes(seat Seat) bool {
 		return true
 	default:
 		configured := slices.ContainsFunc(n.members.configured, func(s SeatConfig) bool { return s.Name == name })
-		return !configured && n.members.removals() >= maxRetired
+		return !configured && n.members.mayHaveForgottenRemovals()
 	}
 }
 
@@ -108,6 +109,9 @@ func (n *Node) sendRemoval(env *Envelope) {
 	}
 	p.removalDueAt = n.now.Add(n.cfg.LeasePeriod)
 	n.sendToDisk(env.From, env.FromInc, &Removal{Commit: n.learner.commit})
+	if g := n.identity.genesis; g != nil && len(g.Ancestors) > 0 && !env.Cluster.IsZero() && env.Cluster != g.Cluster {
+		n.sendGenesis(env) // the sender may have been recovered too, and must then stop (see meetSibling)
+	}
 }
 
 // decidesAlone reports whether this node is the only voter, so that nothing can be chosen without it.

@@ -455,7 +455,7 @@ func (d *Disaster) emptyStranded() {
 		d.strandedAt = w.Now
 	case w.Now >= d.strandedAt+2*int64(w.Opts.Lease):
 		for _, n := range stranded {
-			w.Report(oracle.CheckStranded(n.Seat, hasRemovals(w.Nodes[w.Truth.Leases.Holder].Status().Members)))
+			w.Report(oracle.CheckStranded(n.Seat, len(w.Nodes[w.Truth.Leases.Holder].Status().Members.Retired) > 0))
 			w.emptyDirectories(n)
 		}
 	}

@@ -374,7 +374,7 @@ func (n *Node) mustStopFor(env *core.Envelope, s *replica.Status) bool {
 	}
 	switch m := env.Msg.(type) {
 	case *core.Obsolete:
-		informed := env.Branch.Commit >= s.Members.Instance || !hasRemovals(s.Members)
+		informed := env.Branch.Commit >= s.Members.Instance || len(s.Members.Retired) == 0
 		return env.Cluster == own && (!m.ReportsConflict() || s.Voter && informed)
 	case *core.Identity:
 		return m.Genesis != nil && m.Genesis.Ancestor(own) != nil
@@ -384,22 +384,10 @@ func (n *Node) mustStopFor(env *core.Envelope, s *replica.Status) bool {
 }
 
 // MustBelieve reports whether a message is addressed to the node's disk, and comes from a sender that the node,
-// whose status is s, does not know to be removed.
+// whose status is s, knows neither as removed nor as a replaced disk.
 func (n *Node) MustBelieve(env *core.Envelope, s *replica.Status) bool {
-	return env.ToInc == n.Ledger.Incarnation && !s.Members.WasRemoved(config.NodeName(env.From))
-}
-
-// hasRemovals reports whether m records that an operator has removed a node, even if it was added again.
-func hasRemovals(m core.Membership) bool {
-	m.Voters = nil
-	m.Learners = nil
-	m.Change = core.Change{}
-	for seat := range core.Seat(config.MaxNodes) {
-		if m.WasRemoved(config.NodeName(seat)) {
-			return true
-		}
-	}
-	return false
+	return env.ToInc == n.Ledger.Incarnation && !s.Members.WasRemoved(config.NodeName(env.From)) &&
+		!slices.Contains(s.Members.Retired, env.FromInc)
 }
 
 // Replaced reports whether the node's process has stopped or must have stopped, because its cluster was replaced

@@ -79,7 +79,8 @@ func CheckStopped(env *core.Envelope, stopped bool) *Violation {
 }
 
 // CheckStranded implements the part of the one-history check that applies to a member that a conflict has stopped,
-// while the cluster that it can reach keeps its master. removals is true if that cluster has ever removed a node.
+// while the cluster that it can reach keeps its master. removals is true if that cluster has ever removed a node or
+// replaced a disk.
 func CheckStranded(seat core.Seat, removals bool) *Violation {
 	if !removals {
 		return Violated("one-history", "a conflict has stopped n%d, but its cluster keeps serving", seat)
