@@ -19,6 +19,8 @@ type Response struct {
 	Ancestors []string
 	Serving   bool // the node is the master and serves requests
 	Witness   bool
+	// AwaitsVoters is true if the node is the survivor of a new cluster, and waits for other voters to join it.
+	AwaitsVoters bool
 	// Votes is true if the node is a voter that has not lost promises, entries or part of its store.
 	Votes bool
 	// Majority is the number of voters that make a majority according to the node.

@@ -64,9 +64,13 @@ var (
 // has acknowledged an update, and its master has recovered or proposed all of them.
 //
 // The master may also belong to a successor of the node's cluster, in which the files can never be
-// used again. See [SurvivingData.MayPrecede].
+// used again. See [SurvivingData.MayPrecede]. The survivor of that cluster counts as its master while it
+// waits for voters, because it may be waiting for this node.
 func (m SurvivingData) Dispensable(responses []Response) (master Response, err error) {
 	k := slices.IndexFunc(responses, func(r Response) bool { return r.Serving && r.Node != m.Node })
+	if k < 0 {
+		k = slices.IndexFunc(responses, func(r Response) bool { return r.AwaitsVoters && m.MayPrecede(r) })
+	}
 	if k < 0 {
 		return Response{}, ErrNoMajority
 	}

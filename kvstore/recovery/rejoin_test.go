@@ -21,6 +21,9 @@ func TestSurvivingData_IsDispensableOnlyIfAMajorityIsIntact(t *testing.T) {
 	successor := func(applied core.Instance) Response {
 		return Response{Node: "b", Cluster: other, Ancestors: []string{own}, Serving: true, Votes: true, Majority: 1, Applied: applied}
 	}
+	waiting := func(ancestors ...string) Response {
+		return Response{Node: "b", Cluster: other, Ancestors: ancestors, AwaitsVoters: true, Votes: true, Majority: 1, Applied: 7}
+	}
 	for name, c := range map[string]struct {
 		responses []Response
 		want      error
@@ -28,6 +31,8 @@ func TestSurvivingData_IsDispensableOnlyIfAMajorityIsIntact(t *testing.T) {
 		"intact majority":          {[]Response{master(own, 7), voter("c", own)}, nil},
 		"successor":                {[]Response{successor(7)}, nil},
 		"successor that is behind": {[]Response{successor(6)}, ErrOtherBranch},
+		"successor that waits":     {[]Response{waiting(own)}, nil},
+		"clone that waits":         {[]Response{waiting()}, ErrNoMajority},
 		"silence":                  {nil, ErrNoMajority},
 		"no master":                {[]Response{voter("b", own), voter("c", own)}, ErrNoMajority},
 		"master with an old lease": {[]Response{master(own, 7)}, ErrNoMajority},

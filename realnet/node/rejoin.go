@@ -130,7 +130,7 @@ func awaitMajority(
 func incidentOf(data recovery.SurvivingData, master recovery.Response, damage error) replica.Incident {
 	if data.MayPrecede(master) {
 		return replica.Incident{Kind: replica.IncidentUnmerged, Text: fmt.Sprintf(
-			"this node could not open its files (%v), and joined the recovered cluster %s of master %s empty. "+
+			"this node could not open its files (%v), and joined the recovered cluster %s of %s empty. "+
 				"The files may hold updates that the recovery did not keep. "+
 				"Check its disk, and keep the files until you have examined them", damage, master.Cluster, master.Node)}
 	}
