@@ -59,7 +59,7 @@ func (b *table) addWaits(t *testing.T) {
 	st.Repair.Log.Damage = "DAMAGE"
 	for _, reason := range constantsOf(t, "../../core/replica/wait.go", "WaitReason") {
 		st.Wait = replica.Wait{Reason: replica.WaitReason(reason), Names: []string{"a", "b"}, Detail: "DETAIL",
-			Bytes: 3 << 20, Successor: core.Incarnation{1}}
+			Bytes: 3 << 20, Count: 1, Successor: core.Incarnation{1}}
 		require.NotEqual(t, reason, Waiting(&st), "the reason has no explanation")
 		b.add(reason, Waiting(&st))
 	}

@@ -217,7 +217,7 @@ func TestArchiver_ARollbackStartsANewTimeline(t *testing.T) {
 	}
 }
 
-func TestArchiver_ASupersededMasterIsReopenedThoughItsDestinationHangs(t *testing.T) {
+func TestArchiver_AMasterThatAConflictStopsGivesUpADestinationThatHangs(t *testing.T) {
 	c := runningCluster(t, 3, func(c *cluster) { c.options.Timeout = time.Hour })
 	old := c.master()
 	others := slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return n == old })
@@ -235,10 +235,12 @@ func TestArchiver_ASupersededMasterIsReopenedThoughItsDestinationHangs(t *testin
 	c.within(time.Minute, "a new history", func() bool { return len(c.names(verifiedPrefix)) == 2 })
 	c.within(time.Minute, "the hang", func() bool { return len(old.hanging) > 0 })
 	old.cut = false
-	c.within(time.Minute, "the reopen", func() bool { return old.reopen != nil })
-	require.NoError(t, old.r.Close())
-	old.kill()
-	c.requireIntact(2)
+	c.within(time.Minute, "the stop", func() bool {
+		return !slices.ContainsFunc(c.nodes, func(n *node) bool { return !n.r.Status(c.now).Ancestry.Obsolete })
+	})
+	c.within(time.Minute, "the end of the hang", func() bool { return len(old.hanging) == 0 })
+	require.Nil(t, old.reopen, "the node keeps its files")
+	require.Len(t, c.catalog().Timelines, 2)
 }
 
 // The segment has the lineage of the cluster, as if its machines had been resumed with their memory.

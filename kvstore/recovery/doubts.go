@@ -148,7 +148,8 @@ func (p *Plan) logDoubt(v core.Member) string {
 	case s.store != nil && s.store.applied > s.log.Last && !s.store.installed:
 		return fmt.Sprintf("the store of voter %s is ahead of its log, which was lost or replaced", v.Name)
 	case s.log.Forgotten.MarksObsolete():
-		return fmt.Sprintf("voter %s was fenced by a recovered cluster or by another history, whose updates are missing", v.Name)
+		return fmt.Sprintf("voter %s was fenced by a recovered cluster or by another history, "+
+			"whose updates are missing", v.Name)
 	case s.log.RolledBack && v.ID <= max(s.log.Forgotten, p.genesis.Membership().LastID):
 		return fmt.Sprintf("the log of voter %s was restored from an older copy: entries that it accepted later are missing", v.Name)
 	case len(s.log.Gaps) > 0:

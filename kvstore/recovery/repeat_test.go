@@ -87,3 +87,58 @@ func TestAhead_ListsTheMembersThatHaveAppliedMore(t *testing.T) {
 	others := []Response{{Node: "d", Cluster: old, Applied: 1}, {Node: "e", Cluster: core.Incarnation{1}.String(), Applied: 2}}
 	require.Equal(t, ahead, examine(t, optionsFor(a)).Ahead(slices.Concat(ahead, others)))
 }
+
+func TestPlan_DistinguishesStoppedMembersByTheirBranch(t *testing.T) {
+	a := newCluster(t, "abc")[0]
+	a.commit(set("k", "v"))
+	p := examine(t, optionsFor(a))
+	stopped := func(cluster string, conflicts ...string) Response {
+		return Response{Node: "b", Cluster: cluster, Applied: 2, Stopped: true, Branch: core.Branch{Commit: 2},
+			Conflicts: conflicts}
+	}
+	old := oldCluster.String()
+	otherMaster := stopped(old)
+	otherMaster.Branch.Lineage = "\x01\x00\x00\x00\x00\x00\x00\x00tag!" // a barrier at instance 1
+	for name, c := range map[string]struct {
+		response Response
+		conflict bool
+	}{
+		"a longer log of the same branch": {stopped(old, "c"), false},
+		"another master":                  {otherMaster, true},
+		"a conflict that the node found":  {stopped(old, "a"), true},
+		"another recovery":                {stopped("12345678"), true},
+	} {
+		responses := []Response{c.response}
+		require.NoError(t, p.Permit(responses), name)
+		require.Equal(t, c.conflict, p.ConflictsWith(c.response), name)
+		require.Equal(t, c.conflict, len(p.Ahead(responses)) == 0, name)
+	}
+
+	result := execute(t, optionsFor(a.clone()))
+	learner := Response{Node: "c", Cluster: result.Genesis.Cluster.String(), Majority: 1}
+	require.NoError(t, result.Permit([]Response{stopped("12345678"), learner}))
+}
+
+func TestExecute_TheNewClusterAwaitsAMajorityOfItsVoters(t *testing.T) {
+	for name, c := range map[string]struct {
+		voters  string
+		edit    func(*Options)
+		awaited uint8
+	}{
+		"one voter":    {"a", func(*Options) {}, 0},
+		"two voters":   {"ab", func(*Options) {}, 1},
+		"three voters": {"abc", func(*Options) {}, 1},
+		"five voters":  {"abcde", func(*Options) {}, 2},
+		"alone":        {"abc", func(o *Options) { o.Alone = true }, 0},
+		"a clone with fewer voters": {"abcde", func(o *Options) {
+			o.Clone = true
+			o.Voters = []core.Member{{Name: "a"}, {Name: "x"}}
+		}, 1},
+	} {
+		a := newCluster(t, c.voters)[0]
+		a.commit(set("k", "v"))
+		o := optionsFor(a)
+		c.edit(&o)
+		require.Equal(t, c.awaited, execute(t, o).Genesis.Awaited, name)
+	}
+}

@@ -47,8 +47,8 @@ type Health struct {
 	Clock string `json:"clock,omitempty"`
 	// Backup describes continuous backup. It is nil if the node has no backup destination.
 	Backup *BackupStatus `json:"backup,omitempty"`
-	// Incidents lists the kinds of the incidents that no operator has acknowledged yet. The kind
-	// "writes_lost" means that acknowledged writes may have been lost.
+	// Incidents lists the kinds of the incidents that no operator has acknowledged yet, such as
+	// "unmerged_history".
 	Incidents []string `json:"incidents,omitempty"`
 	// Loads lists the bulk loads that are running or were interrupted.
 	Loads []Load `json:"loads,omitempty"`

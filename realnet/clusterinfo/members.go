@@ -20,7 +20,8 @@ type Membership struct {
 	// first.
 	Ancestors []string `json:"ancestors,omitempty"`
 	// Fenced is true if the reporting node knows that its cluster was replaced by a recovered one, or has two
-	// histories. ReplacedBy is the incarnation of the recovered cluster, if the node has learned of it since it started.
+	// histories. ReplacedBy is the incarnation of the recovered cluster, if the node has learned of it since it
+	// started.
 	Fenced     bool   `json:"fenced,omitempty"`
 	ReplacedBy string `json:"replaced_by,omitempty"`
 	Rule       string `json:"quorum_rule"`

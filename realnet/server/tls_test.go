@@ -119,7 +119,7 @@ type request struct{ path, token, host, origin string }
 // https sends a request to the address of n0's admin port, as curl with --cacert does.
 func (l *securedCluster) https(t *testing.T, certificate *tls.Config, r request) (code int, body string) {
 	method := http.MethodGet
-	if strings.HasPrefix(r.path, "/handover") {
+	if strings.HasPrefix(r.path, "/handover") || r.path == "/serve-alone" {
 		method = http.MethodPost
 	}
 	req, err := http.NewRequest(method, "https://"+l.servers[0].AdminAddr().String()+r.path, http.NoBody)
@@ -206,8 +206,13 @@ func TestAdminPort_WithUsers(t *testing.T) {
 		code, body := l.https(t, c.certificate, request{path: adminRequestPath, token: c.token})
 		require.Equal(t, c.admin, code, body)
 		require.True(t, code != http.StatusForbidden || strings.Contains(body, "lacks the role admin on all keys"), body)
+		// This node does not wait for voters, so it refuses an authorized request as a conflict.
+		code, body = l.https(t, c.certificate, request{path: "/serve-alone", token: c.token})
+		require.Equal(t, c.admin == http.StatusBadRequest, code == http.StatusConflict, body)
+		require.Contains(t, []int{c.admin, http.StatusConflict}, code, body)
 	}
 	l.logged(`order="hand over" user=monitor`)
+	l.logged(`order="serve alone" user=monitor`)
 	require.NoError(t, root.Set(ctx, "pin", []byte("4711")))
 	require.Nil(t, l.rawAs("root").ask(t, wire.OpFlushStore, wire.AppendCommand(nil, wire.OpFlushStore)).Err)
 	for token, shown := range map[string]bool{monitor: false, rootToken: true} {

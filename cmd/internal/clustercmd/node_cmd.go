@@ -152,7 +152,10 @@ NODE is the master. The other voters can still join later.
 
 Use it only if the machines of the other voters are gone or will stay off. If they
 run with their old data, or with another recovery or restore, two clusters may accept
-updates. The command uses the node's admin port, and requires the admin role.`,
+updates.
+
+The command uses the node's admin port, and requires the admin role. If NODE has no
+admin port, stop it and run "arakoon cluster recover NODE --alone --yes" instead.`,
 		Example: "  arakoon node serve-alone arakoon_0",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

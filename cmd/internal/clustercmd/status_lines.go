@@ -58,7 +58,8 @@ func nodeLines(c *diagnosis.Cluster, all []nodeStatus) (lines []string) {
 			lines = append(lines, r.Name+": "+note)
 		}
 		lines = append(lines, incidentLines(&all[i].page)...)
-		if c.Votes(&r) && !r.Witness && all[i].page.Data == nil {
+		// A node that starts without a master shows no data during its grace period, even on its admin port.
+		if c.Votes(&r) && !r.Witness && all[i].page.Data == nil && (!all[i].fromAdminPort || r.Response.Master != "") {
 			withoutData = append(withoutData, r.Name)
 		}
 	}

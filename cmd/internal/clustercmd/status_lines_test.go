@@ -48,6 +48,18 @@ func TestStatusPromisesNoPromotionToAFencedNode(t *testing.T) {
 	require.Empty(t, lines(true))
 }
 
+func TestStatusDoesNotBlameTheAdminPortForANodeThatHasJustStarted(t *testing.T) {
+	lines := func(master string, fromAdminPort bool) []string {
+		report := &clusterinfo.Membership{Source: "a", Cluster: "5a0c91e7", Master: master, Health: &clusterinfo.Health{},
+			Members: []clusterinfo.Member{{Name: "a", Votes: true}}}
+		c := &diagnosis.Cluster{Local: report, Nodes: []diagnosis.Report{{Member: report.Members[0], Response: report}}}
+		return nodeLines(c, []nodeStatus{{fromAdminPort: fromAdminPort}})
+	}
+	require.Empty(t, lines("", true))
+	require.Len(t, lines("", false), 1)
+	require.Len(t, lines("a", true), 1, "the caller lacks the role")
+}
+
 func TestReadiness_IsNeverAssumedWithoutTheAdminPort(t *testing.T) {
 	evaluate := func(failedChecks []string) error {
 		s := &nodeStatus{report: &clusterinfo.Membership{Health: &clusterinfo.Health{FailedChecks: failedChecks}}}

@@ -128,7 +128,8 @@ func recoverCluster(ctx context.Context, a *term.App, args []string, f *recoverF
 	defer func() { _ = lock.Unlock() }() // a failure to unlock cannot lose data
 	o := recovery.Options{ClusterID: cfg.ClusterID, Sources: []recovery.Source{own}, Rule: cfg.Rule,
 		Store:    datafile.RecoveryOptions(a, cfg),
-		Survivor: configuredMember(cfg, n), Skip: skip, DropUnreadable: f.dropUnreadable, Clone: f.clone, Alone: f.alone}
+		Survivor: configuredMember(cfg, n), Skip: skip, DropUnreadable: f.dropUnreadable,
+		Clone: f.clone, Alone: f.alone}
 	if f.clone {
 		o.Voters = configuredVoters(cfg)
 	}

@@ -79,8 +79,8 @@ func (r *recoverReport) nextSteps() (steps []string) {
 	}
 	steps = append(steps, "Start "+r.node.Name+".")
 	if names := r.stoppedNames(); len(names) > 0 {
-		steps = append(steps, fmt.Sprintf(
-			"Stop %s and move their directories to a safe place, because a node that a conflict has stopped keeps its files.", strings.Join(names, ", ")))
+		steps = append(steps, fmt.Sprintf("Stop %s and move their directories to a safe place, "+
+			"because a node that a conflict has stopped keeps its files.", strings.Join(names, ", ")))
 	}
 	if len(g.Returning) > 0 {
 		steps = append(steps, fmt.Sprintf("Start %s with empty directories. They join and vote by themselves.",
@@ -208,9 +208,11 @@ func (r *recoverReport) aheadAdvice() string {
 	best := slices.MaxFunc(r.ahead, func(a, b recovery.Response) int { return cmp.Compare(a.Applied, b.Applied) })
 	keep := fmt.Sprintf("stop %s, and add a current copy of its directories here with --from DIR", best.Node)
 	if !best.Witness && (r.cfg.Master == "" || r.cfg.Master == best.Node) {
-		keep = fmt.Sprintf("stop %s and run arakoon cluster recover %[1]s on its machine, or add a current copy of its directories here with --from DIR", best.Node)
+		keep = fmt.Sprintf("stop %s and run arakoon cluster recover %[1]s on its machine, "+
+			"or add a current copy of its directories here with --from DIR", best.Node)
 	}
-	return fmt.Sprintf("%s. To give up the updates after instance %d instead, stop %s and repeat this command", keep, r.plan.Through, strings.Join(r.aheadNames(), ", "))
+	return fmt.Sprintf("%s. To give up the updates after instance %d instead, stop %s and repeat this command",
+		keep, r.plan.Through, strings.Join(r.aheadNames(), ", "))
 }
 
 func (r *recoverReport) aheadNames() (names []string) {
@@ -329,7 +331,10 @@ func (r *recoverReport) lostLines() []string {
 	case r.flags.clone:
 		return lines
 	case slices.ContainsFunc(p.Findings, func(f recovery.Finding) bool { return f.Conflict }):
-		return append(lines, "The cluster has stopped with two histories. Every update that only the other one holds is lost.")
+		return append(lines, "The cluster has stopped with two histories. "+
+			"Every update that only the other one holds is lost.")
+	case p.Unstarted() != nil:
+		return append(lines, "These files come from an earlier recovery or restore. Any update that it gave up stays lost.")
 	case p.Obsolete():
 		return append(lines, "This cluster has been recovered before. All updates of that recovered cluster are lost, and its nodes must stay off.")
 	case p.Complete():
@@ -377,15 +382,23 @@ func describeLoss(l kvstore.Loss) string {
 	return cmp.Or(strings.Join(parts, ", and "), "part of the etcd history or indexes, but no keys")
 }
 
-// stayOff returns the voters that could continue the old branch without the survivor.
+// stayOff returns the voters that could continue the old branch without the survivor. A node that a conflict has
+// stopped never votes again.
 func (r *recoverReport) stayOff() []string {
-	if r.flags.clone || !r.plan.OthersFormMajority() {
+	voters := r.plan.Voters()
+	switch earlier := r.plan.Unstarted(); {
+	case r.flags.clone:
 		return nil
+	case earlier != nil: // the voters for which these files wait may still hold the cluster before it
+		voters = slices.Clone(earlier.Genesis.Returning)
+	case !r.plan.OthersFormMajority():
+		return nil
+	case len(voters) == 0:
+		voters = r.otherMembers()
 	}
-	if voters := r.plan.Voters(); len(voters) > 0 {
-		return voters
-	}
-	return r.otherMembers()
+	return slices.DeleteFunc(voters, func(name string) bool {
+		return slices.ContainsFunc(r.responses, func(a recovery.Response) bool { return a.Node == name && a.Stopped })
+	})
 }
 
 func (r *recoverReport) stayOffLines(names []string) []string {

@@ -5,7 +5,8 @@
 //	Backend: Status, Vitals --+
 //	peer.Transport -----------+--> Server --> GET /, /internals, /keys, /key, /watch,
 //	native.Server ------------+                   /statusz, /livez, /readyz, /metrics
-//	Controller <------------------ Server <-- POST /handover, /locality, /members, /acknowledge, /backup
+//	Controller <------------------ Server <-- POST /handover, /locality, /members, /acknowledge, /backup,
+//	                                               /bootstrap, /serve-alone
 //
 // Pages are built from the state that the node last published, so they remain available if its
 // event loop hangs. Only the key browser, /watch and the full /statusz may wait for the event loop,

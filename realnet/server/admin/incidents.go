@@ -11,7 +11,7 @@ import (
 
 // IncidentPage describes an incident that no operator has acknowledged yet.
 type IncidentPage struct {
-	Kind string `json:"kind"` // a replica.IncidentKind, such as "writes_lost"
+	Kind string `json:"kind"` // a replica.IncidentKind, such as "archive_ahead"
 	Text string `json:"text"`
 }
 
@@ -39,8 +39,8 @@ func (s *Server) acknowledge(w http.ResponseWriter, r *http.Request, o guard.Aud
 	s.execute(w, r, o, s.backend.Acknowledge)
 }
 
-// incidents emits the number of incidents of each kind. The most important kind is always present,
-// so that a dashboard can distinguish a healthy node from one that does not report incidents.
+// incidents emits the number of incidents of each kind. The kind writes_lost is always present, as in
+// release 0.3.0, so that a dashboard can distinguish a healthy node from one that does not report incidents.
 func (c scrape) incidents(st *replica.Status) {
 	counts := map[replica.IncidentKind]int{replica.IncidentWritesLost: 0}
 	for _, incident := range st.Incidents {

@@ -133,8 +133,9 @@ var (
 	mSnapshots  = counter("snapshots_installed", "Number of snapshots received from other nodes and installed.")
 	mChunks     = counter("snapshot_chunks_sent", "Number of snapshot chunks sent to other nodes.")
 	mAlarm      = gauge("alarms", "1 while the named alarm is active.", "name")
-	mIncidents  = gauge("incidents", "Number of incidents that no operator has acknowledged, by kind. The kind writes_lost means that acknowledged writes may have been lost.", "kind")
-	mConflicts  = gauge("conflicting_peers", "Number of peers whose history conflicts with that of this node, which has therefore stopped.")
+	mIncidents  = gauge("incidents", "Number of incidents that no operator has acknowledged, by kind.", "kind")
+	mConflicts  = gauge("conflicting_peers",
+		"Number of peers whose history conflicts with that of this node, which has therefore stopped.")
 	mProgress   = gauge("job_progress_ratio", "Progress of a background job, from 0 to 1.", "kind")
 	mSessions   = gauge("client_connections", "Number of open client connections.")
 	mWatchers   = gauge("watchers", "Number of clients watching a prefix on this node.")

@@ -58,8 +58,7 @@ type StatusPage struct {
 	// Ancestors lists the clusters from which this one was recovered, oldest first.
 	Ancestors []string `json:"ancestors"`
 	// Fenced is true if this node's cluster was replaced by a recovered one, or has two histories.
-	// ReplacedBy names the recovered
-	// cluster, if the node has learned of it since it started.
+	// ReplacedBy names the recovered cluster, if the node has learned of it since it started.
 	Fenced     bool     `json:"fenced"`
 	ReplacedBy string   `json:"replaced_by,omitempty"`
 	Connected  []string `json:"connected"` // names of the connected peers

@@ -5,15 +5,15 @@
 //
 // # Reading order
 //
-//	cluster.go   the reports, and facts derived from them
-//	verdict.go   the overall result
-//	findings.go  the Finding type, and the list of checks in priority order
-//	master.go    cluster-wide checks: master, datacentres, membership and versions
-//	histories.go conflicting histories, and a recovered cluster that waits for its voters
-//	nodes.go     per-node checks
-//	backup.go    checks and description of continuous backup
-//	impact.go    the impact of one more failure
-//	format.go    formatting of lists, durations and sizes
+//	cluster.go    the reports, and facts derived from them
+//	verdict.go    the overall result
+//	findings.go   the Finding type, and the list of checks in priority order
+//	master.go     cluster-wide checks: master, datacentres, membership and versions
+//	histories.go  conflicting histories, and a recovered cluster that waits for its voters
+//	nodes.go      per-node checks
+//	backup.go     checks and description of continuous backup
+//	impact.go     the impact of one more failure
+//	format.go     formatting of lists, durations and sizes
 package diagnosis
 
 import (

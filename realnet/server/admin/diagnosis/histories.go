@@ -8,6 +8,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/advice"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
 
 // A history is a group of stopped nodes whose logs do not conflict. The longest log comes first.
@@ -32,7 +33,9 @@ func (c *Cluster) histories() (all []history) {
 			stopped = append(stopped, r)
 		}
 	}
-	slices.SortStableFunc(stopped, func(a, b *Report) int { return cmp.Compare(branchOf(b).Commit, branchOf(a).Commit) })
+	slices.SortStableFunc(stopped, func(a, b *Report) int {
+		return cmp.Compare(branchOf(b).Commit, branchOf(a).Commit)
+	})
 	for _, r := range stopped {
 		k := slices.IndexFunc(all, func(h history) bool {
 			return !slices.ContainsFunc(h, func(other *Report) bool { return conflicting(r, other) })
@@ -67,29 +70,30 @@ func (h history) String() string {
 // explains what to do if h has no other node.
 func (h history) keep() string {
 	survivor := h[max(0, slices.IndexFunc(h, func(r *Report) bool { return !r.Witness }))].Name
-	return fmt.Sprintf("to keep this history, stop %s and run on its machine: arakoon cluster recover %[1]s --yes", survivor)
+	return fmt.Sprintf("to keep this history, stop %s and run on its machine: arakoon cluster recover %[1]s --yes",
+		survivor)
 }
 
 // conflicts reports the nodes that have stopped because two histories exist. If another node serves or has been
 // recovered, the choice has been made, and the stopped nodes only have to join it.
 func conflicts(c *Cluster) (all []Finding) {
 	histories := c.histories()
-	if len(histories) == 0 {
-		return nil
-	}
-	chosen := c.master() != nil || c.Local.Health.JoinsNeeded > 0
-	if !chosen {
+	chosen := c.names(func(r *Report) bool {
+		return r == c.master() || r.Response != nil && (r.Response.Serving || r.Health().JoinsNeeded > 0)
+	})
+	if len(histories) > 0 && len(chosen) == 0 {
 		all = append(all, Finding{Severity: Critical,
-			Summary: "It has stopped, because its nodes have committed conflicting histories. " +
+			Summary: "The nodes have stopped, because they have committed conflicting histories. " +
 				"Either disks were rolled back to older copies, or the cluster was recovered twice",
 			Next: "keep all files, start every member so that all histories are listed below, and choose one. " +
-				"The updates that only another history holds are then lost. After a rollback, only the nodes that were " +
-				"not rolled back hold the updates that were acknowledged before it, although their history may be older or shorter"})
+				"The updates that only another history holds are then lost. After a rollback, only the nodes that " +
+				"were not rolled back hold the updates that were acknowledged before it, although their history " +
+				"may be older or shorter"})
 	}
 	for _, h := range histories {
 		f := Finding{Critical, h.String(), h.keep(), h.names()}
-		if chosen {
-			f.Summary += ". A conflict has stopped it, and the cluster of " + c.Local.Source + " may lack its updates"
+		if len(chosen) > 0 {
+			f.Summary += ". A conflict has stopped it, and the cluster of " + chosen[0] + " may lack its updates"
 			f.Next = emptyAdvice(f.Nodes)
 		}
 		all = append(all, f)
@@ -98,26 +102,38 @@ func conflicts(c *Cluster) (all []Finding) {
 }
 
 func emptyAdvice(names []string) string {
-	return "stop " + list(names) + ", move " + pluralize(names, "its", "their") + " directories to a safe place, and start " +
-		pluralize(names, "it", "them") + " with empty ones"
+	return fmt.Sprintf("stop %s, move %s directories to a safe place, and start %s with empty ones",
+		list(names), pluralize(names, "its", "their"), pluralize(names, "it", "them"))
+}
+
+// waitingSurvivor returns the report of the node that waits for the voters of the local node's cluster, or nil.
+// The nodes that have already joined that cluster do not know of the wait.
+func (c *Cluster) waitingSurvivor() *clusterinfo.Membership {
+	for _, r := range c.Nodes {
+		if c.belongs(&r) && r.Health().JoinsNeeded > 0 {
+			return r.Response
+		}
+	}
+	return nil
 }
 
 // awaitedVoters reports a recovered or restored cluster that waits for a majority of its voters.
 func awaitedVoters(c *Cluster) []Finding {
-	h := c.Local.Health
-	if h.JoinsNeeded == 0 {
+	survivor := c.waitingSurvivor()
+	if survivor == nil {
 		return nil
 	}
-	next := "start " + list(h.AwaitedVoters) + " with empty directories"
+	awaited := survivor.Health.AwaitedVoters
+	next := "start " + list(awaited) + " with empty directories"
 	occupied := c.names(func(r *Report) bool {
-		return slices.Contains(h.AwaitedVoters, r.Name) && r.Response != nil && r.Response.Cluster != "" && !c.belongs(r)
+		m := r.Response
+		return slices.Contains(awaited, r.Name) && m != nil && m.Cluster != "" && m.Cluster != survivor.Cluster
 	})
 	if len(occupied) > 0 {
 		next = fmt.Sprintf("%s %s other data. To keep the data of %s instead, %s",
-			list(occupied), pluralize(occupied, "holds", "hold"), c.Local.Source, emptyAdvice(occupied))
+			list(occupied), pluralize(occupied, "holds", "hold"), survivor.Source, emptyAdvice(occupied))
 	}
-	return []Finding{{Critical,
-		fmt.Sprintf("There is no master: %s was recovered or restored, and waits until it has been joined by %d of the voters %s",
-			c.Local.Source, h.JoinsNeeded, list(h.AwaitedVoters)),
-		next + ". " + advice.ServeAlone(c.Local.Source), h.AwaitedVoters}}
+	summary := fmt.Sprintf("There is no master: %s was recovered or restored, and waits until it has been joined "+
+		"by %d of the voters %s", survivor.Source, survivor.Health.JoinsNeeded, list(awaited))
+	return []Finding{{Critical, summary, next + ". " + advice.ServeAlone(survivor.Source), awaited}}
 }

@@ -12,7 +12,7 @@ import (
 )
 
 func noMaster(c *Cluster) []Finding {
-	if c.master() != nil || c.Local.Fenced || c.Local.Health.JoinsNeeded > 0 {
+	if c.master() != nil || c.Local.Fenced || c.waitingSurvivor() != nil {
 		return nil
 	}
 	voting := len(c.names(c.Votes))
