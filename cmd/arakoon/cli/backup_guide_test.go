@@ -48,7 +48,6 @@ func testRestoresOfTheBackupGuide(t *testing.T, m *machines) {
 		m.ok(machine, "rm -r data; mkdir data")
 	}
 	m.replayExcerpts("Restore a backup")
-	m.startService("m11")
 	m.startService("m12")
 	m.awaitVotes()
 	require.Equal(t, "alice\n", m.ok("m11", "arakoon get user/1"))

@@ -16,7 +16,8 @@ func TestRecover_RepeatedKeepsTheWarningsAndAsksTheMembers(t *testing.T) {
 	}
 	m.ok("m10", "arakoon cluster recover --yes")
 	files := m.ok("m10", listFiles)
-	require.Regexp(t, `(?s)already recovered.*Lost:.*Must stay off:\n  arakoon_1, arakoon_2.*Next: start arakoon_0`, m.ok("m10", "arakoon cluster recover --yes"))
+	require.Regexp(t, `(?s)already recovered.*Lost:.*Must stay off:\n  arakoon_1, arakoon_2.*Start arakoon_0.*serve-alone`,
+		m.ok("m10", "arakoon cluster recover --yes"))
 
 	m.startService("m11")
 	m.startService("m12")
@@ -108,6 +109,11 @@ func TestRecover_InterruptedAfterRenamingAsksTheMembersAgain(t *testing.T) {
 	m.stopService("m11")
 	m.stopService("m12")
 	require.Contains(t, m.ok("m10", "arakoon cluster recover arakoon_0 --yes"), "Completed")
+
+	// A node without an admin port cannot use serve-alone.
+	require.Regexp(t, "(?s)stays lost.*Must stay off:\n  arakoon_1, arakoon_2",
+		m.ok("m10", "arakoon cluster recover arakoon_0 --alone --yes"))
+	require.Contains(t, m.ok("m10", "arakoon cluster recover arakoon_0 --alone --yes"), "already recovered")
 	m.startService("m10")
 	require.Equal(t, "green\n", m.ok("m10", "arakoon get colour"))
 }

@@ -16,7 +16,6 @@ import (
 var (
 	documentedInstance = regexp.MustCompile(`--(skip|to-instance) \d+`)
 	padding            = regexp.MustCompile(` +`)
-	asideSuffix        = regexp.MustCompile(`\.aside-\S+`)
 	exampleDigest      = regexp.MustCompile(`\b[0-9a-f]{16}\b`)
 	statusWithExit     = regexp.MustCompile(`^(arakoon status.*)  # exits with status (\d+)$`)
 	number             = regexp.MustCompile(`\d+`)
@@ -101,7 +100,6 @@ func TestRecovery_ALostMajority(t *testing.T) {
 		m.ok(machine, "rm -r data; mkdir data")
 	}
 	m.replayExcerpts("Recover from a survivor")
-	m.startService("m11")
 	m.startService("m12")
 	m.awaitVotes()
 	m.survives("m12")
@@ -187,7 +185,7 @@ func TestRecovery_TheArchiveRevealsARollbackOfAllNodes(t *testing.T) {
 	m.restart("m10")
 	m.await("m10", "arakoon set shape new") // the cluster keeps serving
 	m.awaitOutput("m10", "arakoon status || echo exit $?", "(?s)is degraded.*"+incident+".*exit 10")
-	m.await("m10", "arakoon node acknowledge arakoon_0")
+	m.replayExcerpts("Acknowledge an incident")
 	m.awaitStatusWithout("m10", "incident")
 }
 
@@ -200,7 +198,10 @@ func TestRecovery_ARollbackOfAMajority(t *testing.T) {
 		m.startService(machine)
 	}
 	m.awaitVotes()
-	m.setEverywhere("shape", "abandoned", "m12")
+	for range 10 { // the transcript shows this history as the longer one
+		m.await("m10", "arakoon set shape square")
+	}
+	m.setEverywhere("shape", "round", "m12")
 	for _, machine := range []string{"m12", "m10", "m11"} {
 		m.stopService(machine)
 	}
@@ -208,19 +209,15 @@ func TestRecovery_ARollbackOfAMajority(t *testing.T) {
 		m.ok(machine, "rm -r data; mv snapshot data")
 		m.startService(machine)
 	}
-	m.await("m10", "arakoon set size large")
+	m.setEverywhere("size", "large", "m10")
 	m.startService("m12")
-	m.await("m12", "ls data/*.aside-*")
-	m.await("m12", "arakoon node health arakoon_2")
-	m.replayExcerpts("Acknowledge an incident")
-	m.awaitStatusWithout("m12", "may have been lost")
-	m.exits(term.ExitNotFound, "m10", "arakoon get shape")
+	m.replayExcerpts("Rollback of a majority")
+	m.exits(term.ExitNotFound, "m10", "arakoon get size")
 
 	if !testing.Short() {
 		// The abandoned update can be read from a clone of the files that were kept.
-		m.exports["m12"] += "suffix=" + asideSuffix.FindString(m.ok("m12", "ls data")) + "; "
-		m.writeConfig(strings.ReplaceAll(fileOf("", 2), "192.168.1.12", "192.168.1.13"), 3)
-		m.nodes["m13"] = "arakoon_2"
+		m.writeConfig(strings.ReplaceAll(fileOf("", 0), "192.168.1.10", "192.168.1.13"), 3)
+		m.nodes["m13"] = "arakoon_0"
 		m.replayExcerpts("Read files that were set aside")
 	}
 }
@@ -236,6 +233,7 @@ func TestRecovery_DamageInDifferentPlaces(t *testing.T) {
 	m.corrupt("m10", "*.tlog", "first-value")
 	m.corrupt("m11", "*.tlog", "second-value")
 	m.replayExcerpts("Merge several copies")
+	m.replayExcerpts("Serve without the other voters")
 	require.Equal(t, "first-value\nsecond-value\n", m.ok("m10", "arakoon get first; arakoon get second"))
 }
 
@@ -323,7 +321,7 @@ func TestUnusableLog_StaysInPlaceWithoutAMajority(t *testing.T) {
 	require.Regexp(t, "no intact majority.*start the other nodes.*arakoon cluster recover", message)
 	require.NotContains(t, m.ok("m12", "ls data"), "aside")
 	m.stopService("m10")
-	m.ok("m12", "arakoon cluster recover --yes")
+	m.ok("m12", "arakoon cluster recover --alone --yes")
 	m.startService("m12")
 	require.Equal(t, "round\n", m.ok("m12", "arakoon get shape"))
 }

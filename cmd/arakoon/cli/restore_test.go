@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -85,6 +86,35 @@ func TestRestore_NothingIsServedBeforeTheData(t *testing.T) {
 	m.survives("m12")
 }
 
+// The procedure of etcd restores the snapshot on every member.
+func TestRestore_OnEveryMemberElectsNoMaster(t *testing.T) {
+	t.Parallel()
+	m := withEtcdSnapshot(t)
+	m.writeConfig(fileOf("", 0, 1, 2), 0, 1, 2)
+	for _, n := range shortCases(1, 0, 1, 2) {
+		restore := fmt.Sprint("mkdir -p data; arakoon restore ../m10/etcd.db -o json --node arakoon_", n)
+		require.Regexp(t, `"joins_needed":1.*serve-alone`, m.ok(machineOf(n), restore))
+	}
+	if !testing.Short() {
+		testThreeRestoredMembers(m)
+	}
+}
+
+func testThreeRestoredMembers(m *machines) {
+	for n := range 3 {
+		m.startService(machineOf(n))
+	}
+	m.awaitOutput("m10", "arakoon status || echo exit $?",
+		"(?s)^The cluster is unavailable.*Next: arakoon_1 and arakoon_2 hold other data.*exit 5")
+	m.exits(term.ExitUnavailable, "m10", "arakoon set colour green --timeout 3s")
+
+	m.loseDisks("m11", "m12")
+	m.startService("m11")
+	m.startService("m12")
+	m.await("m11", "arakoon set colour green")
+	m.awaitVotes()
+}
+
 func TestRestore_ACopyRunsBesideTheOriginalAndOnlyASuccessorMakesItObsolete(t *testing.T) {
 	m := oneMachine(t, "")
 	pin := m.incarnation("m10")
@@ -106,7 +136,8 @@ func TestRestore_ACopyRunsBesideTheOriginalAndOnlyASuccessorMakesItObsolete(t *t
 	require.Contains(t, m.exits(term.ExitFailure, "m13", "arakoon restore ../full.backup --node arakoon_3"),
 		"uses an address of that cluster")
 	m.powerOff("m10")
-	require.NotContains(t, m.ok("m13", "arakoon restore ../full.backup --node arakoon_3 --replace"), "Set cluster_incarnation")
+	require.NotContains(t, m.ok("m13", "arakoon restore ../full.backup --node arakoon_3 --replace --alone"),
+		"Set cluster_incarnation")
 	m.startService("m13")
 	m.writeConfig(fileOf(pin, 0, 3), 0)
 	m.startService("m10")
@@ -197,7 +228,8 @@ func TestRestore_OfAFileIsRefusedBesideTheOwnerOfTheArchive(t *testing.T) {
 	m.await("m10", "arakoon backup list | grep full/000001")
 	m.powerOff("m10")
 	m.writeConfig(fileOf(destination, 1, 2), 1, 2)
-	require.Contains(t, m.ok("m11", "mkdir data; arakoon restore --replace --node arakoon_1"), "Do NOT run arakoon restore for arakoon_2")
+	require.Contains(t, m.ok("m11", "mkdir data; arakoon restore --replace --alone --node arakoon_1"),
+		"Do NOT run arakoon restore for arakoon_2")
 	m.startService("m11")
 	m.await("m11", "arakoon set colour later")
 	m.await("m11", "arakoon backup list | grep full/000002")

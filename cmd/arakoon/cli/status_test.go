@@ -56,7 +56,7 @@ func TestStatus_FencedNodes(t *testing.T) {
 	m.stopService("m11")
 	m.stopService("m12")
 	m.loseDisks("m10")
-	m.ok("m10", "arakoon restore ../full.backup --node arakoon_0 --replace")
+	m.ok("m10", "arakoon restore ../full.backup --node arakoon_0 --replace --alone")
 	for n := range 3 {
 		m.startService(machineOf(n))
 	}
