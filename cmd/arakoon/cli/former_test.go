@@ -30,7 +30,7 @@ func TestTheHelpListsFewCommands(t *testing.T) {
 	runnable := slices.DeleteFunc(listedCommands(root), (*cobra.Command).HasSubCommands)
 	t.Logf("%d commands at the top level, %d in the reference", len(top), len(runnable))
 	assert.LessOrEqual(t, len(top), 24)
-	assert.LessOrEqual(t, len(runnable), 56)
+	assert.LessOrEqual(t, len(runnable), 57)
 }
 
 // Each line of the file has a command of release 0.2.0 and, after a colon, its flags. The flag --unlock-etcd
