@@ -103,7 +103,7 @@ func NotVoter(st *replica.Status) string {
 // LostVote returns the next step for an operator when a voter has lost its vote.
 func LostVote(w replica.VoterStatus) string {
 	if w.Vote == core.VoteObsolete {
-		return "see its status: its cluster was replaced by a recovered one"
+		return "see its status: its cluster was recovered, or has conflicting histories"
 	}
 	if w.Vote == core.VoteRetired {
 		return "shut it down. If its replacement disk is lost, run arakoon member promote " + w.Name

@@ -15,6 +15,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/recovery"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 	"github.com/openvstorage/arakoon-go/realnet/server/admin"
 )
@@ -52,9 +53,14 @@ func TestServer_ARollbackStopsTheClusterUntilItIsRecovered(t *testing.T) {
 	tr.write(0, 10)
 	tr.converged(10)
 	copies := []string{t.TempDir(), t.TempDir()}
-	for i, dir := range copies {
+	// All nodes restart, because a master that kept running would repeat a lost proposal only with its next heartbeat.
+	for i := range 3 {
 		tr.stop(i)
+	}
+	for i, dir := range copies {
 		require.NoError(t, os.CopyFS(dir, os.DirFS(tr.configs[i].Home)))
+	}
+	for i := range 3 {
 		tr.start(i)
 	}
 	tr.write(10, 100)
@@ -73,9 +79,9 @@ func TestServer_ARollbackStopsTheClusterUntilItIsRecovered(t *testing.T) {
 		tr.await("the stop", func() bool { return s.admin.BriefPage().Membership.Health.StoppedByConflict() })
 	}
 	require.Contains(t, tr.adminRequest(2, http.MethodGet, "/statusz"), "two conflicting histories")
-	history := tr.servers[2].admin.BriefPage().Membership.Health.History
-	require.Zero(t, core.DecodeBranch(history.Branch).Sum, "the checksum would reveal the last value")
-	require.False(t, history.UpdatedAt.IsZero())
+	history := func() *clusterinfo.History { return tr.servers[2].admin.BriefPage().Membership.Health.History }
+	require.Zero(t, core.DecodeBranch(history().Branch).Sum, "the checksum would reveal the last value")
+	tr.await("the time of the last update", func() bool { return !history().UpdatedAt.IsZero() })
 
 	tr.stop(0)
 	tr.recoverFrom(0)
