@@ -40,14 +40,14 @@ groups:
           summary: '{{ $labels.node }} of {{ $labels.cluster }} is running but has lost its vote'
           description: 'Its disk is empty, corrupt or restored from an older copy. It regains its vote by itself while the cluster has a master. Next: run arakoon status. If there is no master, see "Loss of a majority" in docs/operations/recovery.md.'
 
-      # A conflict normally ends within seconds, when the node without a master rejoins.
+      # A conflict never ends by itself, not even after a restart. Nodes of release 0.3.0 have only the second metric.
       - alert: ArakoonHistoriesConflict
-        expr: max by (cluster) (arakoon_conflicting_peers) > 0
-        for: 5m
+        expr: max by (cluster) (arakoon_alarms{name="conflict"} or arakoon_conflicting_peers) > 0
+        for: 1m
         labels: {severity: critical}
         annotations:
-          summary: 'Nodes of {{ $labels.cluster }} hold conflicting histories'
-          description: 'Some disks were probably restored from older copies. Keep all files. Next: start all voters and run arakoon status, which names arakoon cluster recover if no history can elect a master. If it shows two masters, stop the nodes of one of them. See "Rollback of a majority" in docs/operations/recovery.md.'
+          summary: 'Nodes of {{ $labels.cluster }} have stopped, because they hold conflicting histories'
+          description: 'Disks were restored from older copies, or the cluster was recovered twice. The nodes stay stopped until you choose a history. Keep all files. Next: start all members and run arakoon status, which lists each history and the command that keeps it. See "Rollback of a majority" in docs/operations/recovery.md.'
 
       # A rolling restart changes the master at most once per node.
       - alert: ArakoonMasterChangesOften
@@ -155,7 +155,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: '{{ $labels.node }} of {{ $labels.cluster }} reports an incident: {{ if eq $labels.kind "writes_lost" }}acknowledged writes may have been lost{{ else if eq $labels.kind "archive_ahead" }}the backup archive holds writes that the cluster lacks{{ else }}{{ $labels.kind }}{{ end }}'
+          summary: '{{ $labels.node }} of {{ $labels.cluster }} reports an incident: {{ if eq $labels.kind "writes_lost" }}acknowledged writes may have been lost{{ else if eq $labels.kind "unmerged_history" }}a fenced node may hold writes that the recovered cluster lacks{{ else if eq $labels.kind "archive_ahead" }}the backup archive holds writes that the cluster lacks{{ else }}{{ $labels.kind }}{{ end }}'
           description: 'Next: run arakoon status for details and the names of the files that were kept. After reviewing them, run arakoon node acknowledge {{ $labels.node }}. See "Acknowledge an incident" in docs/operations/recovery.md.'
 
       - alert: ArakoonCertificate

@@ -3,6 +3,7 @@
 package monitoring
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"strings"
@@ -31,8 +32,8 @@ var faults = []fault{
 	{"ArakoonNoVoteToSpare", "one of three killed", votesCluster, kill(victim)},
 	{"ArakoonNoMaster", "two of three killed", votesCluster, kill(secondNode, victim)},
 	{"ArakoonVoterWithoutVote", "disk wiped without a majority", votesCluster, wipeWithoutMajority},
-	{"ArakoonIncident", "two of three disks rolled back", votesCluster, rollBackMajority},
-	{"ArakoonHistoriesConflict", "two of three disks rolled back, and one of them killed", votesCluster, rollBackWithoutMajority},
+	{"ArakoonIncident", "history given up by a recovery", votesCluster, abandonVictim},
+	{"ArakoonHistoriesConflict", "two of three disks rolled back", votesCluster, restartStaleMajority},
 	{"ArakoonMasterChangesOften", "master released repeatedly", adminCluster, releaseMasterRepeatedly},
 	{"ArakoonCertificate", "expires in ten days", adminCluster, shortenCertificates},
 	{"ArakoonCertificate", "peer without TLS", adminCluster, restartPeerWithoutTLS},
@@ -69,33 +70,40 @@ func kill(nodes ...string) func(*testing.T, *target) {
 // wipeWithoutMajority gives the victim an empty disk while no majority exists to restore its vote.
 func wipeWithoutMajority(t *testing.T, c *target) {
 	kill(secondNode, victim)(t, c)
-	require.NoError(t, os.RemoveAll(c.victimHome()))
-	require.NoError(t, os.Mkdir(c.victimHome(), 0o755))
-	require.NoError(t, c.Start(victim))
+	c.startEmpty(t, victim)
 }
 
-// rollBackMajority restores the other two nodes from older copies, so that the victim's history is
-// abandoned.
-func rollBackMajority(t *testing.T, c *target) {
-	abandonVictim(t, c)
-	require.NoError(t, c.Start(victim))
-}
-
-// rollBackWithoutMajority leaves one running node in each history, so that neither has a master.
-func rollBackWithoutMajority(t *testing.T, c *target) {
-	abandonVictim(t, c)
-	require.NoError(t, c.Stop(firstNode))
-	require.NoError(t, c.Kill(secondNode))
-	require.NoError(t, c.Start(firstNode))
-	require.NoError(t, c.Start(victim))
+// abandonVictim resolves a conflict in favour of the other two nodes, so that the victim keeps updates that the
+// recovered cluster lacks.
+func abandonVictim(t *testing.T, c *target) {
+	rollBackMajority(t, c)
+	c.recoverOn(t, firstNode)
+	c.startEmpty(t, secondNode)
 	t.Cleanup(func() {
-		assert.NoError(t, c.Start(secondNode))
-		assert.NoError(t, c.poll(c.settle))
+		c.startEmpty(t, victim)
+		for _, node := range c.Names() {
+			assert.NoError(t, c.poll(func() error { return c.arakoon("node", "acknowledge", node) }))
+		}
 	})
 }
 
-// abandonVictim kills the victim, and lets the other nodes continue from older copies.
-func abandonVictim(t *testing.T, c *target) {
+// restartStaleMajority restarts the stopped majority without the victim. No running process has then seen the
+// other history, but the alert must still fire.
+func restartStaleMajority(t *testing.T, c *target) {
+	rollBackMajority(t, c)
+	require.NoError(t, c.Stop(victim))
+	c.restart(t, firstNode)
+	c.restart(t, secondNode)
+	t.Cleanup(func() {
+		c.recoverOn(t, victim)
+		c.startEmpty(t, firstNode)
+		c.startEmpty(t, secondNode)
+	})
+}
+
+// rollBackMajority lets the other two nodes continue from older copies while the victim is down. It returns
+// once the victim's history has stopped all nodes.
+func rollBackMajority(t *testing.T, c *target) {
 	copies := map[string]string{firstNode: t.TempDir(), secondNode: t.TempDir()}
 	for node, dir := range copies {
 		require.NoError(t, c.Stop(node))
@@ -115,9 +123,34 @@ func abandonVictim(t *testing.T, c *target) {
 		require.NoError(t, c.Start(node))
 	}
 	require.NoError(t, c.poll(func() error { return c.arakoon("set", "surviving", "value") }))
-	t.Cleanup(func() {
-		assert.NoError(t, c.poll(func() error { return c.arakoon("node", "acknowledge", victim) }))
-	})
+	require.NoError(t, c.Start(victim))
+	for _, node := range c.Names() {
+		require.NoError(t, c.poll(func() error {
+			status, err := c.Brief(c.ctx, node)
+			if err == nil && !status.Fenced {
+				return fmt.Errorf("%s has not stopped", node)
+			}
+			return err
+		}))
+	}
+}
+
+// recoverOn recovers the cluster from the files of the survivor. It stops both nodes of the stale majority first,
+// because the command is refused while a running node of the same history holds more.
+func (c *target) recoverOn(t *testing.T, survivor string) {
+	require.NoError(t, c.Stop(firstNode))
+	require.NoError(t, c.Stop(secondNode))
+	require.NoError(t, c.arakoon("cluster", "recover", survivor, "--yes"))
+	require.NoError(t, c.Start(survivor))
+}
+
+// startEmpty stops a node if it is running, and starts it with an empty directory.
+func (c *target) startEmpty(t *testing.T, node string) {
+	home := c.Config().Node(node).Home
+	require.NoError(t, c.Stop(node))
+	require.NoError(t, os.RemoveAll(home))
+	require.NoError(t, os.Mkdir(home, 0o755))
+	require.NoError(t, c.Start(node))
 }
 
 func releaseMasterRepeatedly(t *testing.T, c *target) {
