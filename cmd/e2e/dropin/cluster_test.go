@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -204,26 +205,68 @@ func TestEtcdsDirectoryAndPeersAreRefusedAndASnapshotMovesTheData(t *testing.T) 
 	require.NoError(t, os.RemoveAll(m.dir))
 	m.requireRefusal("runs etcd")
 
-	// The remaining steps follow the guide.
-	dir := harness.Dir(t)
+	snapshot := filepath.Join(harness.Dir(t), "etcd.db")
 	require.Equal(t, "key\nvalue", all[1].etcdctl("get", "key"))
-	all[1].etcdctl("snapshot", "save", dir+"/etcd.db")
+	all[1].etcdctl("snapshot", "save", snapshot)
+	for _, m := range all {
+		m.binary = ours
+	}
+	restoreAndWait(all, snapshot)
+	start(all[1:]...)
+	require.Equal(t, "key\nvalue", all[2].etcdctl("get", "key"))
+}
+
+func TestARestoredMemberServesAloneOnRequest(t *testing.T) {
+	all := newMembers(t, 3, "http", "http")
+	start(all...)
+	m := all[0]
+	m.etcdctl("put", "key", "value")
+	_, err := harness.Output("", harness.Binary(t), "--endpoints", m.clients, "node", "serve-alone", m.name)
+	require.ErrorContains(t, err, "not waiting for voters")
+	snapshot := filepath.Join(harness.Dir(t), "etcd.db")
+	m.etcdctl("snapshot", "save", snapshot)
+
+	restoreAndWait(all, snapshot)
+	_, err = harness.Output("", harness.Binary(t), "--endpoints", m.clients, "node", "serve-alone", m.name)
+	require.NoError(t, err)
+	require.Equal(t, "key\nvalue", m.etcdctl("get", "key"))
+	start(all[1:]...)
+	require.Equal(t, "key\nvalue", all[2].etcdctl("get", "key"))
+}
+
+// restoreAndWait follows the guide: it stops all members, gives them empty directories, and restores a snapshot
+// on the first one. It starts only that member, and checks that it waits for the others.
+func restoreAndWait(all []*member, snapshot string) {
+	first := all[0]
+	t := first.t
+	dir := harness.Dir(t)
 	guide, err := os.ReadFile(harness.FromRoot(t, "docs/guides/etcd-binary.md"))
 	require.NoError(t, err)
 	file := string(regexp.MustCompile("(?s)```ini\n(.*?)```").FindSubmatch(guide)[1])
-	file = strings.NewReplacer("etcd-cluster", "token", "/var/lib/arakoon", dir+"/m0", "10.0.0.1", "127.0.0.1",
-		"2379", strings.Split(m.clients, ":")[2], "2380", strings.Split(m.peers, ":")[2]).Replace(file)
-	require.NoError(t, os.WriteFile(dir+"/node.ini", []byte(file), 0o644))
-	for _, m := range all {
+	file = strings.Replace(file, "etcd-cluster", "token", 1)
+	for i, m := range all {
 		m.process.Kill()
-		m.binary = ours
-		m.set("DATA_DIR="+filepath.Join(dir, m.name), "INITIAL_CLUSTER_STATE=existing")
+		home := filepath.Join(dir, m.name)
+		require.NoError(t, os.Mkdir(home, 0o700))
+		m.set("DATA_DIR="+home, "INITIAL_CLUSTER_STATE=existing")
+		file = harness.EditSection(file, m.name, strings.NewReplacer("/var/lib/arakoon", home, fmt.Sprint("10.0.0.", i+1), "127.0.0.1",
+			"2379", strings.Split(m.clients, ":")[2], "2380", strings.Split(m.peers, ":")[2]).Replace)
 	}
-	require.NoError(t, os.Mkdir(dir+"/m0", 0o700))
-	_, err = harness.Output(dir, harness.Binary(t), "restore", "etcd.db", "--config", "node.ini", "--node", "m0", "--no-users")
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "cluster.ini"), []byte(file), 0o644))
+	_, err = harness.Output(dir, harness.Binary(t), "restore", snapshot, "--config", "cluster.ini", "--node", first.name, "--no-users")
 	require.NoError(t, err)
-	start(all...)
-	require.Equal(t, "key\nvalue", all[2].etcdctl("get", "key"))
+
+	first.launch()
+	require.NoError(t, first.process.Poll(t.Context(), timeout, func() error {
+		// The exit status reports that there is no master.
+		out, _ := exec.Command(harness.Binary(t), "status", "--endpoints", first.clients).CombinedOutput()
+		if !strings.Contains(string(out), "node serve-alone "+first.name) {
+			return errors.New(string(out))
+		}
+		return nil
+	}))
+	_, err = harness.Output("", etcdcluster.Etcdctl(t), "endpoint", "health", "--endpoints", first.clients)
+	require.ErrorContains(t, err, "is unhealthy")
 }
 
 func TestAMajorityBootstrapsWithoutAMemberOnRequest(t *testing.T) {
