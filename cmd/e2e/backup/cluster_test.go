@@ -109,10 +109,17 @@ func (c *cluster) beside(t *testing.T) *cluster {
 	return &cluster{c.OtherMachines(t, c.Names()...), t}
 }
 
-// restore runs "arakoon restore" and starts the founder, but no other node. It returns the output.
-func (c *cluster) restore(args ...string) string {
+// restore runs "arakoon restore" on the founder, starts all nodes, and waits until they are voters.
+func (c *cluster) restore(args ...string) {
 	c.t.Helper()
-	out := c.MustRun(append([]string{"restore", "--node", founder}, args...)...)
+	c.MustRun(append([]string{"restore", "--node", founder}, args...)...)
+	c.join()
+}
+
+// restoreAlone restores a copy that is only read, and therefore needs no node but the founder. It returns the output.
+func (c *cluster) restoreAlone(args ...string) string {
+	c.t.Helper()
+	out := c.MustRun(append([]string{"restore", "--node", founder, "--alone"}, args...)...)
 	c.StartNodes(founder)
 	return out
 }

@@ -87,7 +87,7 @@ func TestDamagedBackupsAreRefused(t *testing.T) {
 			object := archive.SegmentName(timeline.Number, first)
 			damage(t, filepath.Join(source, object))
 			restored.requireRefused(source, object, fmt.Sprintf("The latest point that can be restored is instance %d ", first-1))
-			restored.restore(source, "--to-instance", fmt.Sprint(first-1))
+			restored.restoreAlone(source, "--to-instance", fmt.Sprint(first-1))
 			// The recorded instance of a write can be later than the one that applied it. The write after
 			// the last certain one may therefore be included too.
 			n := slices.IndexFunc(writes, func(w write) bool { return w.instance >= uint64(first) })
@@ -122,7 +122,7 @@ func TestDamagedBackupsAreRefused(t *testing.T) {
 			require.Equal(t, exitDamaged, status, out)
 			require.Contains(t, out, newer)
 			require.Contains(t, out, fmt.Sprintf("The latest point that can be restored is instance %d ", timeline.End.Instance))
-			require.Contains(t, restored.restore(source), newer)
+			require.Contains(t, restored.restoreAlone(source), newer)
 			restored.requireState(stateAfter(writes))
 		})
 	}

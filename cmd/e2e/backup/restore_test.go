@@ -40,14 +40,13 @@ func TestEveryPointIsRestorableAfterKillsAndAnOutage(t *testing.T) {
 			t.Run(fmt.Sprint("instance ", i+1), func(t *testing.T) {
 				t.Logf("restoring instance %d", writes[n].instance)
 				restored := c.beside(t)
-				restored.restore("--to-instance", fmt.Sprint(writes[n].instance))
+				restored.restoreAlone("--to-instance", fmt.Sprint(writes[n].instance))
 				restored.requireState(stateAfter(writes[:n+1]))
 			})
 		}
 		t.Run("second before the mass delete", func(t *testing.T) {
 			restored := c.beside(t)
 			restored.restore("--to-time", second.Format(time.RFC3339))
-			restored.join()
 			restored.requireState(beforeDelete)
 			restored.put() // must reach neither the original nor its archive
 		})
@@ -130,7 +129,6 @@ func TestLosingAllDisksLosesAtMostFiveSeconds(t *testing.T) {
 		writes := w.record()
 
 		c.restore("--replace")
-		c.join()
 		got := c.read()
 		kept := len(writes)
 		for stateAfter(writes[:kept]).differences(got) != "" {

@@ -49,23 +49,22 @@ func TestUpgradeLosesNothingAndKeepsBackupsRestorable(t *testing.T) {
 	t.Run("archive", func(t *testing.T) {
 		restored := c.beside(t)
 		restored.restore()
-		restored.join()
 		restored.requireState(live)
 	})
 	t.Run("archive before the upgrade", func(t *testing.T) {
 		restored := c.beside(t)
-		restored.restore("--to-instance", fmt.Sprint(lastOldInstance))
+		restored.restoreAlone("--to-instance", fmt.Sprint(lastOldInstance))
 		restored.requireState(stateAfter(beforeUpgrade))
 	})
 	t.Run("backup create", func(t *testing.T) {
 		restored := c.beside(t)
-		restored.restore(files.full)
+		restored.restoreAlone(files.full)
 		restored.requireState(inFiles)
 	})
 	for command, file := range map[string]string{"node backup": files.nodeBackup, "backup-db": files.backupDB} {
 		t.Run(command, func(t *testing.T) {
 			restored := c.beside(t)
-			restored.restore(file, "--admin", "admin") // A store file contains no users.
+			restored.restoreAlone(file, "--admin", "admin") // A store file contains no users.
 			require.Empty(t, inFiles.differences(restored.read()))
 		})
 	}

@@ -4,6 +4,7 @@ package etcd
 
 import (
 	"context"
+	"os"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -44,9 +45,14 @@ func TestTokenLastsUntilThePasswordChanges(t *testing.T) {
 
 	c.KillNodes(nodes...)
 	c.MustRun("cluster", "recover", nodes[0], "--yes")
-	c.StartNodes(nodes[0])
-	requireAccepted(nodes[0])
+	for _, node := range c.Config().Nodes[1:] {
+		require.NoError(t, os.RemoveAll(node.Home))
+		require.NoError(t, os.Mkdir(node.Home, 0o700))
+	}
+	c.StartNodes(nodes...)
+	c.WaitHealthy()
+	requireAccepted(nodes...)
 
 	c.MustRun("user", "passwd", l.user, "--remove")
-	require.ErrorIs(t, put(t.Context(), nodes[0]), rpctypes.ErrGRPCInvalidAuthToken)
+	require.ErrorIs(t, put(t.Context(), c.Master()), rpctypes.ErrGRPCInvalidAuthToken)
 }
