@@ -41,7 +41,9 @@ func TestCloneAtOtherAddressesStaysApartFromProduction(t *testing.T) {
 	pin := regexp.MustCompile(`cluster_incarnation = \w+`)
 	require.Regexp(t, pin, report)
 	require.NoError(t, clone.Edit(func(text string) string { return pin.ReplaceAllString(text, pin.FindString(report)) }))
-	clone.StartNodes(clone.Names()...)
+	clone.StartNodes(node0)
+	clone.requireWaiting(node0, 1) // The voters of production have the same names, but do not count.
+	clone.StartNodes(node1, node2)
 	clone.set("from-clone", "1")
 	production.set("from-production", "1")
 	clone.requireHealed()

@@ -20,6 +20,8 @@ const (
 	node0 = "arakoon_0"
 	node1 = "arakoon_1"
 	node2 = "arakoon_2"
+	node3 = "arakoon_3"
+	node4 = "arakoon_4"
 
 	leasePeriod = time.Second
 	// quietWindow is the time for which a test watches for something that must not happen. An
@@ -82,10 +84,22 @@ func (c *cluster) bootstrap() {
 func forEachSize(t *testing.T, sizes []int, test func(t *testing.T, nodes int)) {
 	t.Parallel()
 	for _, nodes := range sizes {
-		t.Run(fmt.Sprint("cluster of ", nodes), func(t *testing.T) {
-			t.Parallel()
-			test(t, nodes)
-		})
+		subtest(t, fmt.Sprint("cluster of ", nodes), func(t *testing.T) { test(t, nodes) })
+	}
+}
+
+// subtest runs a parallel subtest.
+func subtest(t *testing.T, name string, test func(t *testing.T)) {
+	t.Run(name, func(t *testing.T) {
+		t.Parallel()
+		test(t)
+	})
+}
+
+// longSubtest is like subtest, but the short form of the suite omits it.
+func longSubtest(t *testing.T, name string, test func(t *testing.T)) {
+	if !testing.Short() {
+		subtest(t, name, test)
 	}
 }
 
@@ -95,18 +109,42 @@ func (c *cluster) otherMachines(moved ...string) *cluster {
 	return &cluster{Operator: c.OtherMachines(c.t, moved...), t: c.t, want: c.want.clone()}
 }
 
-func (c *cluster) namesExcept(node string) []string {
-	return slices.DeleteFunc(c.Names(), func(name string) bool { return name == node })
+func (c *cluster) namesExcept(node string) []string { return without(c.Names(), node) }
+
+func without(nodes []string, node string) []string {
+	return slices.DeleteFunc(slices.Clone(nodes), func(name string) bool { return name == node })
 }
 
 // recoverOn issues the three commands that an operator needs on the survivor: stop, recover and
-// start. It returns the output of the second one.
+// start. It returns the output of the second one, once the survivor responds. Without --alone, the
+// survivor then waits for a majority of the voters.
 func (c *cluster) recoverOn(survivor string, flags ...string) string {
 	c.t.Helper()
 	c.StopNodes(survivor)
 	out := c.MustRun(append([]string{"cluster", "recover", survivor, "--yes"}, flags...)...)
 	c.StartNodes(survivor)
+	c.BriefStatus(survivor)
 	return out
+}
+
+// startEmpty stops the nodes if they are running, moves their directories away, and starts them again.
+func (c *cluster) startEmpty(nodes ...string) {
+	c.t.Helper()
+	c.StopNodes(nodes...)
+	for _, node := range nodes {
+		c.removeDisk(node)
+	}
+	c.StartNodes(nodes...)
+}
+
+// setForNode adds an option to the section of one node.
+func (c *cluster) setForNode(node, key string, value any) {
+	c.t.Helper()
+	require.NoError(c.t, c.Edit(func(text string) string {
+		return harness.EditSection(text, node, func(section string) string {
+			return section + fmt.Sprintf("%s = %v\n", key, value)
+		})
+	}))
 }
 
 // requireNoMaster checks that no node accepts an update for the length of quietWindow. If nodes

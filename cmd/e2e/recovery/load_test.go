@@ -151,11 +151,11 @@ func (l diskLoss) run(c *cluster, name, survivor string) (outage time.Duration) 
 
 	start := time.Now()
 	c.recoverOn(survivor)
-	c.set("writable", name)
-	outage = time.Since(start)
 	if !l.replacedFirst {
 		c.StartNodes(lost...)
 	}
+	c.set("writable", name)
+	outage = time.Since(start)
 	c.WaitHealthy()
 	require.Greater(t, c.put("/registry/"+name, "after").Revision, revision)
 

@@ -9,7 +9,8 @@
 // both key spaces with the acknowledged updates.
 //
 // Read the helpers first: harness.Operator and cluster_test.go (nodes and commands), data_test.go (the
-// expected data) and files_test.go (damage). log_test.go contains the simplest tests.
+// expected data) and files_test.go (damage). log_test.go contains the simplest tests. histories_test.go
+// has the helpers for a cluster that has stopped with two histories.
 //
 // The tests with "FullDisk" in their names need root and mount. The test with "Partitioned" in its
 // name needs root, network namespaces and ip.

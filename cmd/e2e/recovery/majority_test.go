@@ -85,6 +85,7 @@ func TestRecoverRefusesWhileAClusterAnswers(t *testing.T) {
 
 	c.StopNodes(node1, node2)
 	c.recoverOn(node1)
+	c.startEmpty(node2)
 	c.requireData()
 	require.Contains(t, c.MustFail("cluster", "recover", node0, "--yes"), "recovered")
 	require.Equal(t, files, c.checksums(node0))

@@ -27,16 +27,16 @@ func TestOldNodesWithoutNewerUpdatesJoinTheRecoveredCluster(t *testing.T) {
 	c.waitEqual()
 	c.KillNodes(c.Names()...)
 	c.recoverOn(node0)
-	c.set("owner", "new")
 
 	c.StartNodes(node1, node2)
+	c.set("owner", "new")
 	c.requireHealed()
 	c.KillNodes(node0)
 	c.requireData()
 }
 
 // Two new machines with other names have replaced the old ones, which then return with the old
-// configuration file.
+// configuration file. The new names do not count as former voters, so the recovery needs --alone.
 func TestOldMajorityThatReturnsDoesNotServeOldData(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
@@ -47,11 +47,11 @@ func TestOldMajorityThatReturnsDoesNotServeOldData(t *testing.T) {
 		old.insertDisk(node, disk)
 		require.NoError(t, c.Drop(node))
 	}
-	replacements := []string{"arakoon_3", "arakoon_4"}
+	replacements := []string{node3, node4}
 	for _, node := range replacements {
 		require.NoError(t, c.Add(node, ""))
 	}
-	c.recoverOn(node0)
+	c.recoverOn(node0, "--alone")
 	c.StartNodes(replacements...)
 	c.set("owner", "new")
 	c.WaitHealthy()
@@ -74,7 +74,7 @@ func TestOldNodesWithNewerUpdatesStayObsoleteAndKeepTheirFiles(t *testing.T) {
 	c.set(key, marker(key))
 	delete(c.want.plain, key)
 	c.KillNodes(node1, node2)
-	c.recoverOn(node0)
+	c.recoverOn(node0, "--alone")
 	c.requireData()
 
 	c.StartNodes(node1)
@@ -91,14 +91,15 @@ func TestOldNodesWithNewerUpdatesStayObsoleteAndKeepTheirFiles(t *testing.T) {
 	}
 }
 
-// An old majority that reaches no new member cannot be stopped, so both clusters accept updates.
+// After a recovery with --alone, an old majority that reaches no new member cannot be stopped. Both
+// clusters then accept updates.
 func TestOldClusterStopsWhenItMeetsItsSuccessorAndNeitherIsErased(t *testing.T) {
 	t.Parallel()
 	const oldKey, newKey = "in-old-cluster", "in-new-cluster"
 	c := startCluster(t, 3)
 	c.waitEqual()
 	c.KillNodes(c.Names()...)
-	c.recoverOn(node0)
+	c.recoverOn(node0, "--alone")
 	c.set(newKey, marker(newKey))
 	c.StopNodes(node0)
 

@@ -151,8 +151,8 @@ func TestRecoverMergesStoresThatEachHaveABadPage(t *testing.T) {
 
 	c.StopNodes(c.Names()...)
 	c.recoverOn(node0, "--from", c.copyDisk(node1), "--from", c.copyDisk(node2))
-	c.requireData()
 	c.StartNodes(node1, node2)
+	c.requireData()
 	c.waitForIntactStore(node1)
 	c.waitForIntactStore(node2)
 	c.requireHealed()
