@@ -142,11 +142,11 @@ SendsGenesis(m, n) ==
   \/ sibling[m] = cluster[n] /\ ~Has("stopped-sibling-silent")
   \/ Has("stopped-sibling-tells-all")
 
-\* Node n learns from m that a sibling has elected a master (meetSibling). A node neither believes a
-\* removed node nor responds to its probes with a genesis (refuseRemoved).
+\* Node n learns from m that a sibling has elected a master (meetSibling). A node does not believe a
+\* removed node, but sends it the genesis (sendRemoval).
 MeetsSibling(n, m) ==
   /\ Siblings(cluster[n], cluster[m])
-  /\ {<<cluster[n], m>>, <<cluster[m], n>>} \cap removed = {}
+  /\ <<cluster[n], m>> \notin removed
   /\ SendsGenesis(m, n)
   /\ m \in aware \/ Has("waiting-sibling-stops")
   /\ ~Has("sibling-ignored")
@@ -192,7 +192,7 @@ Serving ==
 OneSuccessor == Cardinality(elected \cup Serving) <= 1
 
 \* Once the nodes have exchanged messages, at most one cluster accepts updates. This requires that
-\* no successor has removed a node of its sibling.
+\* two successors have not removed each other's nodes.
 OneServing == Settled => Cardinality(Serving) <= 1
 
 \* By then, every node of a replaced cluster has stopped, even if its successors have stopped too.
@@ -230,7 +230,7 @@ NeverRecoveredAgain ==
 \* Violated when two successors serve until they meet.
 NeverTwoServing == Cardinality(Serving \ {Old}) <= 1
 
-\* Violated when two successors keep serving, because one has removed the survivor of the other.
+\* Violated when two successors keep serving, because each has removed the survivor of the other.
 NeverIgnoresRemovedSibling == OneServing
 
 \* Violated when a successor keeps serving although a sibling has served and stopped. The node that

@@ -79,11 +79,11 @@ func (r *recoverReport) nextSteps() (steps []string) {
 	}
 	steps = append(steps, "Start "+r.node.Name+".")
 	if names := r.stoppedNames(); len(names) > 0 {
-		steps = append(steps, fmt.Sprintf("Stop %s and move their directories to a safe place, "+
-			"because a node that a conflict has stopped keeps its files.", strings.Join(names, ", ")))
+		steps = append(steps, fmt.Sprintf("Stop %s, and move the files of each to a safe place. "+
+			"A node that a conflict has stopped does not give them up by itself.", strings.Join(names, ", ")))
 	}
 	if len(g.Returning) > 0 {
-		steps = append(steps, fmt.Sprintf("Start %s with empty directories. They join and vote by themselves.",
+		steps = append(steps, fmt.Sprintf("Start %s with empty directories. Each joins and votes by itself, if it runs this release.",
 			strings.Join(g.Returning, ", ")))
 	}
 	steps = append(steps, awaitedLines(g)...)
@@ -408,6 +408,7 @@ func (r *recoverReport) stayOffLines(names []string) []string {
 	return []string{
 		fmt.Sprintf("%s, if they still have their old disks, until they can reach the recovered %s.", strings.Join(names, ", "), r.node.Name),
 		"An old majority that reaches no member of the new cluster cannot be stopped, and would accept writes.",
+		"That includes nodes of an older release, because the new cluster refuses their protocol version.",
 	}
 }
 

@@ -28,8 +28,10 @@ func conflicting(a, b *Report) bool {
 // with the longest of them.
 func (c *Cluster) histories() (all []history) {
 	var stopped []*Report
+	conflict := slices.ContainsFunc(c.Nodes, func(r Report) bool { return r.Health().StoppedByConflict() })
 	for i := range c.Nodes {
-		if r := &c.Nodes[i]; r.Health().StoppedByConflict() {
+		// A node that has stopped while it ran release 0.3.0 has not recorded the reason.
+		if r := &c.Nodes[i]; conflict && r.Health() != nil && r.Health().History != nil && r.Response.ReplacedBy == "" {
 			stopped = append(stopped, r)
 		}
 	}

@@ -75,7 +75,7 @@ var (
 	BugWaiverOutlivesSite  = bug("waiver-outlives-site", "test TestMembers_AWaiverEndsWithItsDatacentre", "", "a datacentre stays waived after its last voter has been removed")
 	BugRemovedStillFed     = bug("removed-still-fed", "scenario removed-returns", "", "a removed node is still sent the log and snapshots")
 	BugRemovedStops        = bug("removed-stops", "seed 240000000000002", "removed-is-ignored", "a node stops for good if a removed member claims a conflicting history")
-	BugRemovedReleases     = bug("removed-releases", "seed 240000000000006", "removed-is-ignored", "a node that has another master still accepts a leadership transfer from a removed member")
+	BugRemovedReleases     = bug("removed-releases", "test TestRemoval_NoMessageOfARemovedNodeHasAnEffect", "", "a node that has another master still accepts a leadership transfer from a removed member")
 	BugRemovedMisleads     = bug("removed-misleads", "seed 240000000000001", "removed-is-ignored", "a node without a vote believes a removed member although it follows a master")
 	BugFoundsAnew          = bug("founds-anew", "test TestFirstBoot_IsRefusedIfTheStoreOrTheFileNamesACluster", "", "a node with an empty log bootstraps a new cluster although its configuration or store refers to an existing one")
 
@@ -186,7 +186,7 @@ var (
 
 	// The Lock service.
 	BugLockNotAdopted  = bug("lock-not-adopted", "seed 170000000000004", "lock-service", "a repeated call wins without adopting the key, which an earlier call then deletes")
-	BugLockOfOtherCall = bug("lock-of-other-call", "seed 170000000000001", "lock-service", "a call that leaves deletes the key although a later call has adopted it")
+	BugLockOfOtherCall = bug("lock-of-other-call", "seed 170000000000002", "lock-service", "a call that leaves deletes the key although a later call has adopted it")
 	BugLockUnconfirmed = bug("lock-unconfirmed", "seed 170000000000001", "lock-service", "a call wins as soon as its wait ends, without a linearizable read")
 	BugLockKeyStays    = bug("lock-key-stays", "seed 170000000000001", "lock-service", "a call that leaves before it has begun to wait does not delete its key")
 
@@ -254,7 +254,7 @@ var (
 	BugOwnClockBelieved = bug("own-clock-believed", "scenario clock-jump", "log-time", "the master stamps entries with its own wall clock")
 
 	// Continuous backup.
-	BugAppendUnchecked      = bug("append-unchecked", "seed 160000000000001", "archive-restores", "a master appends to the archive without checking that its end is part of the master's history")
+	BugAppendUnchecked      = bug("append-unchecked", "seed 160000000000010", "archive-restores", "a master appends to the archive without checking that its end is part of the master's history")
 	BugNeededSegmentExpires = bug("needed-segment-expires", "seed 160000000000005", "archive-retains", "the retention deletes a segment that the oldest remaining backup needs")
 	BugExpiryByWallTime     = bug("expiry-by-wall-time", "seed 160000000000032", "archive-retains", "the retention measures the age of a backup by its stamp, so a jump of the clocks expires it")
 	BugOnlyMasterHoldsLog   = bug("only-master-holds-log", "seed 107", "archive-continues", "followers remove entries that are not archived yet")
