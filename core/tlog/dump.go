@@ -242,6 +242,9 @@ func (e *tableEntry) String() string {
 	case recordLegacyLost:
 		return fmt.Sprintf("lost: promises and any entry above i=%d may be missing", e.instance)
 	case core.RecordForgotten:
+		if e.ballot.Member.MarksObsolete() {
+			return fmt.Sprintf("fenced: the node stopped at i=%d, because of a recovery or of two histories", e.instance)
+		}
 		return fmt.Sprintf("forgotten: the disk was rolled back to i=%d and lost promises, member IDs up to %d may not be used", e.instance, e.ballot.Member)
 	case core.RecordHealed:
 		return fmt.Sprintf("healed: all entries above i=%d were restored", e.instance)

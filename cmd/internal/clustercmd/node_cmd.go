@@ -3,6 +3,7 @@ package clustercmd
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"time"
@@ -172,7 +173,10 @@ admin port, stop it and run "arakoon cluster recover NODE --alone --yes" instead
 
 // serveAlone ends the wait of n for the other voters, and returns once n serves.
 func serveAlone(ctx context.Context, cfg *config.Config, n *config.Node) error {
-	if _, err := adminclient.Request(ctx, cfg, http.MethodPost, n, "/serve-alone"); err != nil {
+	_, err := adminclient.Request(ctx, cfg, http.MethodPost, n, "/serve-alone")
+	if refused, ok := errors.AsType[*adminclient.StatusError](err); ok && refused.Status == http.StatusConflict {
+		return fmt.Errorf("%w. Next: run arakoon status, which names the master or the node that waits", err)
+	} else if err != nil {
 		return err
 	}
 	for {

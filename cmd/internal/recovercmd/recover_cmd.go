@@ -205,11 +205,11 @@ func (r *recoverReport) permitEarlier(ctx context.Context) error {
 }
 
 // repeated returns the earlier run that this one would merely repeat, or nil. A clone of unstarted
-// files is a new request, unless they already are a clone at these addresses. So is --alone for files that wait
-// for other voters, which helps a node without an admin port.
+// files is a new request, unless they already are a clone at these addresses. So is a run that adds or omits
+// --alone, which also helps a waiting node without an admin port.
 func (r *recoverReport) repeated() *recovery.Result {
 	earlier := r.plan.Unstarted()
-	if earlier != nil && r.flags.alone && earlier.Genesis.Awaited > 0 {
+	if earlier != nil && len(earlier.Genesis.Returning) > 0 && r.flags.alone != (earlier.Genesis.Awaited == 0) {
 		return nil
 	}
 	if earlier != nil && r.flags.clone && (earlier.Parent() != nil || members.CheckCloneAddresses(r.cfg, r.plan.Members) == nil) {

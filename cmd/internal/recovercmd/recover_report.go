@@ -50,6 +50,9 @@ func (r *recoverReport) print() error {
 	case len(r.ahead) > 0:
 		fmt.Fprintf(w, "This was a dry run, and nothing was changed. The recovery is refused while a running member holds more.\nNext: %s.\n", r.aheadAdvice())
 	default:
+		if len(r.plan.Voters()) > 0 && !r.flags.alone {
+			fmt.Fprintln(w, "The new cluster will wait for a majority of its voters. If their machines are gone, add --alone.")
+		}
 		fmt.Fprintf(w, "This was a dry run, and nothing was changed. The new store needs about %d MiB of free space.\nNext: %s\n", r.plan.SpaceNeeded()>>20+1, r.commandLine())
 	}
 	return w.Flush()
@@ -82,9 +85,17 @@ func (r *recoverReport) nextSteps() (steps []string) {
 		steps = append(steps, fmt.Sprintf("Stop %s, and move the files of each to a safe place. "+
 			"A node that a conflict has stopped does not give them up by itself.", strings.Join(names, ", ")))
 	}
-	if len(g.Returning) > 0 {
-		steps = append(steps, fmt.Sprintf("Start %s with empty directories. Each joins and votes by itself, if it runs this release.",
-			strings.Join(g.Returning, ", ")))
+	running := func(name string) bool {
+		return slices.ContainsFunc(r.responses, func(a recovery.Response) bool { return a.Node == name && !a.Stopped })
+	}
+	absent := slices.DeleteFunc(slices.Clone(g.Returning), running)
+	if len(absent) > 0 {
+		steps = append(steps, fmt.Sprintf(
+			"Start %s with empty directories. Each joins and votes by itself, if it runs this release.",
+			strings.Join(absent, ", ")))
+	}
+	if len(absent) < len(g.Returning) {
+		steps = append(steps, "Leave the running voters as they are. They join by themselves, or report that they are fenced.")
 	}
 	steps = append(steps, awaitedLines(g)...)
 	if learners := r.standbyLearners(); len(learners) > 0 {
@@ -94,12 +105,15 @@ func (r *recoverReport) nextSteps() (steps []string) {
 	return steps
 }
 
-// awaitedLines describes the wait of a new cluster for its voters, if there is one.
+// awaitedLines states whether a new cluster waits for its other voters, if it has any.
 func awaitedLines(g *core.Genesis) []string {
-	if g.Awaited == 0 {
-		return nil
-	}
 	survivor := g.Voters[0].Name
+	switch {
+	case len(g.Returning) == 0:
+		return nil
+	case g.Awaited == 0:
+		return []string{survivor + " serves at once, without waiting for the other voters."}
+	}
 	return []string{
 		fmt.Sprintf("%s elects no master until it has been joined by %d of the voters %s.",
 			survivor, g.Awaited, strings.Join(g.Returning, ", ")),
@@ -382,8 +396,8 @@ func describeLoss(l kvstore.Loss) string {
 	return cmp.Or(strings.Join(parts, ", and "), "part of the etcd history or indexes, but no keys")
 }
 
-// stayOff returns the voters that could continue the old branch without the survivor. A node that a conflict has
-// stopped never votes again.
+// stayOff returns the voters that could continue the old branch without the survivor. A running node is
+// no such voter, because it either has stopped for good or will be fenced as soon as the survivor starts.
 func (r *recoverReport) stayOff() []string {
 	voters := r.plan.Voters()
 	switch earlier := r.plan.Unstarted(); {
@@ -397,7 +411,7 @@ func (r *recoverReport) stayOff() []string {
 		voters = r.otherMembers()
 	}
 	return slices.DeleteFunc(voters, func(name string) bool {
-		return slices.ContainsFunc(r.responses, func(a recovery.Response) bool { return a.Node == name && a.Stopped })
+		return slices.ContainsFunc(r.responses, func(a recovery.Response) bool { return a.Node == name })
 	})
 }
 

@@ -175,7 +175,9 @@ func unresponsiveNodes(c *Cluster) (all []Finding) {
 			continue
 		}
 		next := "start it, or check its machine and network"
-		if c.master() != nil { // only a master can give an empty node a vote
+		if c.master() != nil && r.Returning {
+			next += ". If this former voter will not return: arakoon member remove " + r.Name
+		} else if c.master() != nil { // only a master can give an empty node a vote
 			next += ". After a lost disk: arakoon install " + r.Name + ".bundle --update --start"
 		}
 		f := Finding{Warning, r.Name + " is down or unreachable", next, []string{r.Name}}
