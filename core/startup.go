@@ -51,7 +51,7 @@ func (n *Node) delaysCampaign(first Instance) bool {
 	}
 	if c.until == 0 {
 		c.until = n.now.Add(n.cfg.LeasePeriod)
-		n.fetchNow(c.from, c.through)
+		n.notePeerCommit(c.from, c.through)
 	}
 	return n.now < c.until
 }
