@@ -95,6 +95,8 @@ func (w *World) fork(old *Truth) {
 			n.Truth = t
 			n.Ledger.Join(t.Log)
 			t.Steps.Move(n.Seat, t.branchInSteps)
+			// An earlier process may have applied instances of the old branch without recording their commit.
+			w.Checks.DiskChanged(n)
 		} else if n.Truth != old && n.Truth.SameCluster(old) {
 			w.Report(t.Log.CountVotes(n.Ledger, ballot, shared+2))
 		}
