@@ -142,9 +142,8 @@ func runMerelyAhead(s *stage.Stage) string {
 	third := s.Others(m)[0]
 	wr := loseUpdates(s, 20, s.Others(third)...)
 	s.Net.Drop = func(from, to core.Seat, _ core.Message) bool { return from != third.Seat && to != third.Seat }
-	for _, n := range s.Others(third) {
-		s.StartNode(n)
-	}
+	s.StartAll()
+	s.Wait(1) // until the next event, the crashed master still counts as serving
 	s.Master(50)
 	s.Net.Drop = nil
 	metrics := verifyConverged(s, wr)
@@ -167,9 +166,8 @@ func runDistantVoter(s *stage.Stage) string {
 	s.Net.Drop = func(from, _ core.Seat, m core.Message) bool {
 		return from == third.Seat && m.Kind() != core.KindIdentity && m.Kind() != core.KindEntries
 	}
-	for _, n := range s.Others(third) {
-		s.StartNode(n)
-	}
+	s.StartAll()
+	s.Wait(1) // until the next event, the crashed master still counts as serving
 	s.Master(50)
 	s.Net.Drop = nil
 	metrics := verifyConverged(s, wr)
