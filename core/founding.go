@@ -11,7 +11,7 @@ import "slices"
 // genesis, so neither a second new cluster nor the old cluster has a majority of these nodes left.
 //
 // That argument fails if the operator overrides the wait, empties a node twice, or gives a new machine the
-// name of one that still runs. The notices of succession.go then stop the old cluster, and meetSibling stops
+// name of a running node. The notices of succession.go then stop the old cluster, and meetSibling stops
 // two successors that exchange a message. Nothing stops a clone, which has no ancestor.
 
 // ServeAlone is an operator's statement that the voters for which the survivor waits are gone. It lasts until

@@ -40,7 +40,7 @@ func (s *Server) acknowledge(w http.ResponseWriter, r *http.Request, o guard.Aud
 }
 
 // incidents emits the number of incidents of each kind. The kind writes_lost is always present, as in
-// release 0.3.0, so that a dashboard can distinguish a healthy node from one that does not report incidents.
+// release 0.3.0, so that a dashboard can distinguish a healthy node from a missing metric.
 func (c scrape) incidents(st *replica.Status) {
 	counts := map[replica.IncidentKind]int{replica.IncidentWritesLost: 0}
 	for _, incident := range st.Incidents {
