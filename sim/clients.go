@@ -27,11 +27,14 @@ func (c *clients) AfterEvent() {
 	}
 }
 
-// Ended runs the checks, and then reports the violation that the watchers have found, if any.
+// Ended runs the checks, and then those of the watchers and the MVCC clients.
 func (c *clients) Ended() {
 	c.Checker.Ended()
 	for _, group := range c.watchers {
 		c.w.Report(group.Violation)
+	}
+	for _, group := range c.mvcc {
+		group.Ended()
 	}
 }
 

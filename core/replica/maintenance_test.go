@@ -639,3 +639,17 @@ func TestReplica_AShrinkDoesNotWaitForTheCooldownAfterARebuild(t *testing.T) {
 	b.pass(maxCooldown / 10)
 	require.Contains(t, b.responses, "shrink")
 }
+
+// A collapse keeps the entries of a silent peer only briefly. That must end together with the collapse.
+func TestCollapse_DoesNotShortenTheHoldForAPeerAfterItsEnd(t *testing.T) {
+	b := newBench(t, 3, small(10))
+	m := b.elect()
+	r := b.nodes[m]
+	r.feeder.fed[(m+1)%3] = feedProgress{from: 1, sentAt: b.now, advancedAt: b.now}
+	b.write(m, 0, 100)
+	b.pass(r.node.DiskTimeout())
+	r.Collapse(1000, "collapse")
+	require.NoError(t, b.await("collapse").Err)
+	b.pass(time.Second)
+	require.EqualValues(t, 1, b.status(m).Log.Base)
+}

@@ -45,6 +45,8 @@ func (l *logRepair) noteApplyBlocked() { l.blocksApply = true }
 // only other copy of the store's data.
 func (l *logRepair) due(core.Time) core.Time {
 	switch {
+	case l.r.log.Failed():
+		return core.Never // the process is about to exit
 	case l.found == nil || l.r.syncer.busy() || l.r.maintenance.busy() || l.r.quiescing() ||
 		l.r.repair.awaitsCheckpoint():
 		return core.Never

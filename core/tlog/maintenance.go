@@ -50,7 +50,8 @@ type MaintenanceJob struct {
 	compress *compression // compression in progress, set for MaintenanceCompress
 	zeros    *zeroFile    // file to create, set for MaintenanceReserve and MaintenancePreallocate
 
-	done bool // true if this job completed the last step of its task
+	// done is true if this job completed the last step of its task. A removal is done once the manifest records it.
+	done bool
 	err  error
 	ran  bool
 }
@@ -220,9 +221,9 @@ func (j *MaintenanceJob) Run() {
 		j.done = true
 		j.err = removeAll(j.d, j.dir, compressedTemp, reserveTemp, aheadTemp)
 	case MaintenanceRemove:
-		j.done = true
 		j.err = writeManifest(j.d, j.dir, &j.manifest)
-		if j.err == nil {
+		j.done = j.err == nil
+		if j.done {
 			j.err = removeAll(j.d, j.dir, segmentName(j.number), compressedName(j.number))
 		}
 	case MaintenanceReserve, MaintenancePreallocate:
@@ -254,11 +255,15 @@ func (l *Log) FinishMaintenance(j *MaintenanceJob) error {
 		assertf("FinishMaintenance called with a job that is not in flight or has not run")
 	}
 	u.job = nil
+	if j.kind == MaintenanceRemove && j.done {
+		// The file may be gone even if the job has failed. A segment that stayed in the list would then count as lost,
+		// and the node would stop voting until it had written its log again. Open removes any file that remains.
+		l.finishRemove(j)
+	}
 	switch {
 	case j.err != nil:
 		return l.maintenanceFailed(j)
 	case j.kind == MaintenanceRemove:
-		l.finishRemove(j)
 	case j.kind == MaintenanceCompress:
 		l.finishCompress(j)
 	case j.kind == MaintenanceClear:

@@ -891,3 +891,24 @@ func TestCorruptionDuringOpen(t *testing.T) {
 	}
 	require.NotZero(t, ended)
 }
+
+// failingRemoval is a disk on which the removal of a compressed segment fails.
+type failingRemoval struct{ disk.Disk }
+
+func (d failingRemoval) Remove(path string) error {
+	if strings.HasSuffix(path, ".tlx") {
+		return disk.ErrIO
+	}
+	return d.Disk.Remove(path)
+}
+
+func TestASegmentWhoseRemovalFailsHalfwayIsNotMissing(t *testing.T) {
+	l := filled(t, simdisk.NewMem(0), plain(), 14)
+	j := l.NextMaintenance(4, Retention{})
+	j.d = failingRemoval{j.d}
+	j.Run()
+	require.ErrorIs(t, l.FinishMaintenance(j), disk.ErrIO)
+	presence := l.NextPresence()
+	presence.Run()
+	require.NoError(t, l.FinishPresence(presence))
+}

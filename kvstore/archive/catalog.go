@@ -264,9 +264,12 @@ func (c *Catalog) checkFirstSegment(tl *Timeline) error {
 	return err
 }
 
-// oldestVerified returns the index of the first backup that has a verification record, or -1.
+// oldestVerified returns the index of the first backup that has a verification record, or -1. A damaged record
+// counts too, because it shows just as well that the backup has not arrived late.
 func (tl *Timeline) oldestVerified() int {
-	return slices.IndexFunc(tl.Backups, func(b *Backup) bool { return b.Verification != nil })
+	return slices.IndexFunc(tl.Backups, func(b *Backup) bool {
+		return b.Verification != nil || slices.Contains(tl.records, b.Instance)
+	})
 }
 
 // isRemnant reports whether tl is a former timeline without a verified backup. Its start may be missing,

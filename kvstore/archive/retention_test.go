@@ -91,6 +91,13 @@ func TestRanges_DoNotBridgeTheGapAfterObjectsThatArrivedLate(t *testing.T) {
 	require.EqualValues(t, 60, h.reach(h.Backups[1]).Instance)
 }
 
+func TestRanges_ADamagedVerificationRecordDoesNotMakeItsBackupLate(t *testing.T) {
+	h := describedCatalog(t, "0 u10 v40 v50 60").Timelines[0]
+	h.Segments = []core.Instance{9, 38, 51}
+	h.records = []core.Instance{10, 40, 50}
+	require.EqualValues(t, 60, h.reach(h.Backups[0]).Instance)
+}
+
 func shortRetention(c *cluster) {
 	c.options.Interval = 10 * time.Second
 	c.options.Retention = 25 * time.Second

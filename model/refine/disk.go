@@ -93,7 +93,6 @@ type Disk struct {
 // If a damaged disk has lost state, or a replaced disk has another state than its member, it is treated as
 // a new node. The run then stays within the fault model unless that node votes in place of the old one.
 func (r *Run) Restart(at core.Seat, disk Disk, now core.Time, found []core.Event) string {
-	r.enterBranchOf(at)
 	s := &r.seats[at]
 	if found[0].BatchLost || s.replaced && found[0].Commit > 0 {
 		r.unknownEntries = true
@@ -192,7 +191,7 @@ func (r *Run) checkAsNewNode(step proved.Restart, replaced bool, lostCommit prov
 		s.Epoch.Set(step.N, step.E)
 		s.Commit.Set(step.N, step.K)
 	}
-	if replaced && (r.rolledBack || r.inherited > 0) {
+	if replaced && r.inherited > 0 {
 		step.E = s.LastEpoch
 		s.Epoch.Set(step.N, step.E)
 		step.Values = proved.Map[proved.Value]{}
@@ -203,7 +202,6 @@ func (r *Run) checkAsNewNode(step proved.Restart, replaced bool, lostCommit prov
 // takeRestart takes the step. A starting node raises its promise to the ballots of its entries, which can be
 // higher if it copied them as a learner. That is a separate action of the specification.
 func (r *Run) takeRestart(step proved.Restart) *violation {
-	defer r.recallProposals(step)()
 	recovered := step.B
 	if hasEntryOfPromise(step) {
 		step.B = min(recovered, r.spec.Promised.At(step.N))

@@ -48,8 +48,7 @@ func (r *Run) CheckInvariants(sample Sample) string {
 
 // waiveProperty reports whether a fault outside of the fault model explains why p is false.
 func (r *Run) waiveProperty(p *proved.Property) bool {
-	return r.waive(RolledBackMajority, r.rolledBack) ||
-		r.waive(ForgetfulVoter, r.forgetful && slices.ContainsFunc(p.Variables, mayBeForgotten))
+	return r.waive(ForgetfulVoter, r.forgetful && slices.ContainsFunc(p.Variables, mayBeForgotten))
 }
 
 // mayBeForgotten reports whether a variable holds a node's entries, its synced promise, or the entries that it

@@ -102,7 +102,6 @@ func (r *Run) sendGrants(s *seat) {
 
 // Read checks that the seat may serve a linearizable read locally, at the time now on its clock.
 func (r *Run) Read(at core.Seat, now core.Time) string {
-	r.enterBranchOf(at)
 	s := &r.seats[at]
 	r.setClock(s, now)
 	// The host calls Read for every holder of a lease. With drifting clocks, such a read would be stale, and would

@@ -131,7 +131,6 @@ func (r *Run) newNode() proved.Node {
 
 // Wipe records that the seat's disk has been replaced, by an empty one or by any other.
 func (r *Run) Wipe(at core.Seat) {
-	r.enterBranchOf(at)
 	s := &r.seats[at]
 	r.replaceNode(s)
 	*s = seat{node: s.node, spare: s.spare, highestCommit: s.highestCommit, replaced: true}

@@ -73,12 +73,6 @@ type Run struct {
 	inherited proved.Inst
 	// forgetful is set once a voter has continued with less state than it had synced.
 	forgetful bool
-	// rolledBack is set once a majority has been rolled back.
-	rolledBack bool
-	// formerUses lists the uses of ballots that a rollback has ended. Copies of a Run share the slice.
-	formerUses []ballotUse
-	// branches is nil unless a rollback has led to a second branch.
-	branches *branches
 }
 
 // seat is the state of one machine that the specification does not record.

@@ -40,7 +40,7 @@ func (r *Run) executeRepair(n proved.Node, e *core.Event) *violation {
 	i := proved.Inst(e.Instance)
 	switch e.Action {
 	case core.ActSalvage:
-		return takeInAnyUse(r, b, proved.Salvage{N: n, B: b, I: i, V: value(e.ValueHash)})
+		return take(r, proved.Salvage{N: n, B: b, I: i, V: value(e.ValueHash)})
 	case core.ActSendLoss:
 		return take(r, proved.SendLoss{N: n, I: i, B: b})
 	case core.ActHearLoss:

@@ -10,7 +10,6 @@ import (
 // Step checks one event of the seat's process. now is the time on that process's clock. voter is false
 // if the seat's disk does not belong to the member that has this seat in its epoch.
 func (r *Run) Step(at core.Seat, voter bool, now core.Time, e *core.Event) string {
-	r.enterBranchOf(at)
 	s := &r.seats[at]
 	r.setClock(s, now)
 	if reason := r.checkConventions(at, voter, e); reason != "" {
@@ -47,8 +46,7 @@ func (r *Run) checkConventions(at core.Seat, voter bool, e *core.Event) string {
 			return fmt.Sprintf("its member ID is %d", id)
 		}
 		epoch := r.spec.Epoch.At(s.node)
-		lateAccept := e.Action == core.ActAccept && r.formerlyUsedIn(b, epoch)
-		if e.Action != core.ActStart && r.spec.BallotEpoch.At(b) != epoch && !lateAccept {
+		if e.Action != core.ActStart && r.spec.BallotEpoch.At(b) != epoch {
 			return fmt.Sprintf("that ballot does not belong to its epoch %d. It belongs to epoch %d", epoch, r.spec.BallotEpoch.At(b))
 		}
 		if i := proved.Inst(e.Instance); e.Action == core.ActAccept && r.spec.Accepted.At(s.node).At(i) == b && r.spec.Value.At(s.node).At(i) != 0 {
@@ -79,7 +77,7 @@ func (r *Run) checkConventions(at core.Seat, voter bool, e *core.Event) string {
 // epochs again, and raises its promise to their ballots as it could have done in those epochs.
 func (r *Run) follow(s *seat, e *core.Event) *violation {
 	step := proved.Follow{N: s.node, B: ballot(e.Ballot)}
-	violated := takeInAnyUse(r, step.B, step)
+	violated := take(r, step)
 	next := r.spec.Commit.At(s.node) + 1
 	copiesAgain := e.From == core.NoSeat && next <= s.lostCommit
 	if r.waive(LossyRestart, violated != nil && copiesAgain) {
@@ -93,7 +91,7 @@ func (r *Run) followInEpochOf(i proved.Inst, step proved.Follow) *violation {
 	epoch := r.spec.Epoch.At(step.N)
 	defer r.spec.Epoch.Set(step.N, epoch)
 	r.spec.Epoch.Set(step.N, r.configurationAt(i).from)
-	return takeInAnyUse(r, step.B, step)
+	return take(r, step)
 }
 
 // execute takes the actions that correspond to the event.
@@ -105,7 +103,6 @@ func (r *Run) execute(at core.Seat, e *core.Event) *violation {
 	v := value(e.ValueHash)
 	switch e.Action {
 	case core.ActStart:
-		r.reuseBallot(b)
 		return r.writeHardState(s, e, take(r, proved.StartElection{N: n, B: b}))
 	case core.ActPromise:
 		return r.writeHardState(s, e, take(r, proved.Promise{N: n, B: b}))
@@ -121,7 +118,7 @@ func (r *Run) execute(at core.Seat, e *core.Event) *violation {
 		s.proposed = i
 		return r.writeEntry(s, e, take(r, proved.Propose{N: n, I: i, V: v, Top: r.highestReport(n, i, v)}))
 	case core.ActAccept:
-		return r.writeEntry(s, e, takeInAnyUse(r, b, proved.Accept{N: n, B: b, I: i, V: v}))
+		return r.writeEntry(s, e, take(r, proved.Accept{N: n, B: b, I: i, V: v}))
 	case core.ActSync:
 		return r.sync(s, e.Durable)
 	case core.ActCommit:

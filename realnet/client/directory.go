@@ -34,6 +34,18 @@ func (d *directory) named(name string) *node {
 	return d.find(name)
 }
 
+// lookUp is like named, but asks the master for the membership if the name is unknown. The node may have been added
+// since the last poll.
+func (d *directory) lookUp(ctx context.Context, name string) *node {
+	if n := d.named(name); n != nil || d.client.cfg.FixedNodes {
+		return n
+	}
+	if r, err := d.client.finder.ask(ctx); err == nil && r.master != nil {
+		d.fetchMembers(ctx, r.master)
+	}
+	return d.named(name)
+}
+
 // find is like named, but requires d.mu to be held.
 func (d *directory) find(name string) *node {
 	if i := slices.IndexFunc(d.nodes, func(n *node) bool { return n.name == name }); i >= 0 {

@@ -84,6 +84,17 @@ func TestMembers_AnIdleClientWorksAfterAllNodesAreReplaced(t *testing.T) {
 	require.Equal(t, "c", cl.directory.readers()[0].name, "a node that has left is read from last")
 }
 
+func TestMembers_ANewMemberCanBeAddressedBeforeTheNextPoll(t *testing.T) {
+	c := newCluster(t, "a", "b")
+	c.elect(1, c.nodes[0])
+	cl := c.client(firstOnly, noPolls)
+	require.NoError(t, cl.Set(testContext(t), "k", nil))
+	cl.awaitMembers(t, 1)
+	c.elect(2, c.nodes[0], c.nodes[1])
+	_, err := cl.GetTxID(testContext(t), "b")
+	require.NoError(t, err)
+}
+
 func TestMembers_DiscoveryDoesNotWaitForARemovedMember(t *testing.T) {
 	c := newCluster(t, "a", "b")
 	c.elect(1, c.nodes[1])

@@ -355,7 +355,7 @@ func (c *Client) onNode(ctx context.Context, name string, r request) (wire.Reply
 	if err := c.awaitEndpoints(ctx, &s, ErrUnavailable); err != nil {
 		return wire.Reply{}, err
 	}
-	n := c.directory.named(name)
+	n := c.directory.lookUp(ctx, name)
 	if n == nil {
 		return wire.Reply{}, s.fail(ErrUnknownNode, fmt.Errorf("node %q", name))
 	}

@@ -78,6 +78,13 @@ func (ws *watchStream) create(r *pb.WatchCreateRequest) (*pb.WatchResponse, erro
 		w.Cursor = counters.Revision
 	}
 	response.CancelReason = ws.admit(w, r, view, space)
+	if response.CancelReason == reasonTooMany {
+		// The account of a login that has just ended is refused everything. Its client must log in again.
+		if !ws.caller.session.validIn(ws.server.node.Policy()) {
+			return nil, rpctypes.ErrGRPCInvalidAuthToken
+		}
+		ws.server.logTooManyWatchers(ws.caller)
+	}
 	if response.CancelReason != "" {
 		response.WatchId = noWatcher
 		response.Canceled = true
@@ -100,7 +107,6 @@ func (ws *watchStream) admit(w *watcher, r *pb.WatchCreateRequest, view *kvstore
 	case w.id != 0 && ws.watchers[w.id] != nil:
 		return reasonDuplicate
 	case !ws.consumer.AddSpan(&w.SpanWatcher, space):
-		ws.server.logTooManyWatchers(ws.caller)
 		return reasonTooMany
 	}
 	if w.id == 0 {

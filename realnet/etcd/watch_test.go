@@ -10,10 +10,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/openvstorage/arakoon-go/core/admission"
+	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
@@ -230,4 +232,22 @@ func TestWatch_AStreamThatIsNotReadCannotKeepRequestMemory(t *testing.T) {
 	claim.Release()
 	require.EqualValues(t, 1, c.pool(0, "large_requests").Stalls)
 	require.EqualValues(t, 1, c.ports[0].Stats().Evicted)
+}
+
+// The login ends after the stream has taken its view, and before it adds the watcher.
+func TestWatch_AnEndedLoginIsNotReportedAsTooManyWatchers(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, guard.Limits{})
+	key := &pb.WatchCreateRequest{Key: []byte("k")}
+	require.False(t, c.watch(c.dial(0, "root")).create(key).Canceled)
+
+	s := c.ports[0]
+	ended := &session{server: s, login: auth.Login{User: "root"}}
+	ended.account = s.cfg.Gate.Open("root", &net.TCPAddr{}, ended.hasRole)
+	ended.account.Close()
+	ws := &watchStream{server: s, ctx: c.ctx, caller: &caller{user: "root", session: ended, account: ended.account},
+		consumer: s.cfg.Watchers.Open(ended.account)}
+	defer ws.close()
+	_, err := ws.create(key)
+	require.ErrorIs(t, err, rpctypes.ErrGRPCInvalidAuthToken)
 }

@@ -13,7 +13,7 @@ import (
 func checksCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "checks",
-		Short: "List the checks and their exceptions",
+		Short: "List the checks, their exceptions, and the situations that the workloads avoid",
 		Args:  cobra.NoArgs,
 		RunE:  listChecks,
 	}
@@ -23,12 +23,13 @@ func listChecks(cmd *cobra.Command, _ []string) error {
 	out := cmd.OutOrStdout()
 	for _, c := range check.All() {
 		if asJSON(cmd) {
-			if err := printJSON(out, map[string]string{"check": c.ID, "summary": c.Summary, "source": "sim/" + c.Source}); err != nil {
+			fields := map[string]string{"check": c.ID, "class": c.Class.String(), "summary": c.Summary, "source": "sim/" + c.Source}
+			if err := printJSON(out, fields); err != nil {
 				return err
 			}
 			continue
 		}
-		fmt.Fprintf(out, "%-21s %-28s %s\n", c.ID, "sim/"+c.Source, c.Summary)
+		fmt.Fprintf(out, "%-21s %-11s %-28s %s\n", c.ID, c.Class, "sim/"+c.Source, c.Summary)
 	}
 	for _, e := range exception.All() {
 		if asJSON(cmd) {
@@ -39,6 +40,13 @@ func listChecks(cmd *cobra.Command, _ []string) error {
 		}
 		fmt.Fprintf(out, "\nException %s, to %s\n  rule:    %s\n  period:  %s\n  reason:  %s\n",
 			e.Name, strings.Join(e.Checks, ", "), e.Rule, e.Period, e.Reason)
+	}
+	for _, a := range exception.Avoided {
+		if !asJSON(cmd) {
+			fmt.Fprintf(out, "\nAvoided: %s\n  reason:  %s\n", a.Situation, a.Reason)
+		} else if err := printJSON(out, a); err != nil {
+			return err
+		}
 	}
 	return nil
 }

@@ -76,7 +76,8 @@ it, whose seeds have 14 or more digits. A run that hangs or crashes is listed as
 time, so that such a file never equals another.
 
 Exit codes: 0 no failure, 10 safety violation, 11 liveness bound exceeded, 12 run not
-deterministic, 13 no failure but coverage too low, 130 interrupted, 143 terminated.`,
+deterministic, 13 no failure but coverage too low, 14 only expectations about performance
+missed, 130 interrupted, 143 terminated.`,
 		Example: `  arakoon-sim fuzz --for 10m --jobs 2 --profile ci
   arakoon-sim fuzz ci:42 --seeds 1       run one seed, and shrink it if it fails
   arakoon-sim fuzz --seeds 100 --from 1 --options nodes=5 --keep-going

@@ -38,7 +38,7 @@ flags, and with the commit of this binary or the one that --commit specifies.
 
 Exit codes: 0 no failure, 10 safety violation, 11 liveness bound exceeded, 12 run not
 deterministic, 1 no failure but reports missing, incomplete or stale, 13 no failure but
-coverage too low.`,
+coverage too low, 14 only expectations about performance missed.`,
 		Example: `  arakoon-sim merge shard-0.json shard-1.json
   arakoon-sim merge reports/ --json merged.json --junit junit.xml`,
 		Args: cobra.MinimumNArgs(1),
@@ -102,6 +102,8 @@ func (m *mergedSummary) add(r *shardReport) {
 	m.Focused += r.Focused
 	m.Twice += r.Twice
 	m.Stats.Add(r.Stats)
+	m.Searches += r.Searches
+	m.Undecided += r.Undecided
 	for name, count := range r.Faults {
 		m.Faults[name] += count
 	}
@@ -142,7 +144,7 @@ func (m *mergedSummary) report(cmd *cobra.Command, files reportFiles) error {
 	}
 	switch {
 	case len(m.Groups) > 0:
-		return exitForCheck(m.Groups[0].Check)
+		return m.exitForFailures()
 	case len(m.Errors) > 0:
 		return exitError(exitCodeUnwrapped)
 	case len(m.Misses) > 0:
@@ -162,7 +164,7 @@ func (m *mergedSummary) print(out io.Writer) {
 		fmt.Fprintf(out, "No failures in %d runs and %d short focused runs.\n", m.Seeds, m.Focused)
 	}
 	m.printTargets(out)
-	printExceptions(out, m.Exceptions)
+	m.printChecks(out)
 	fmt.Fprintf(out, "merge profile=%s commit=%s shards=%d/%d seeds=%d focused=%d twice=%d events=%d virtual=%ss failures=%d groups=%d uncovered=%s errors=%d\n",
 		m.Profile, m.Commit, len(m.Reports), m.Shards, m.Seeds, m.Focused, m.Twice, m.Stats.Events, m.Virtual,
 		len(m.Failures), len(m.Groups), m.uncovered(), len(m.Errors))
@@ -176,9 +178,10 @@ func (m *mergedSummary) print(out io.Writer) {
 func (m *mergedSummary) failedCases() []junitCase {
 	var cases []junitCase
 	for _, g := range m.Groups {
-		cases = append(cases, junitCase{Name: g.Check + ": " + g.Pattern, Failure: &junitFailure{Kind: g.Check,
-			Message: g.Check + ": " + firstLine(g.Text),
-			Text:    fmt.Sprintf("%s\nfailed runs (%d): %s\n%s", g.Text, g.Count, strings.Join(g.Runs, " "), g.Replay)}})
+		cases = append(cases, junitCase{Class: classOf(g.Check).String(), Name: g.Check + ": " + g.Pattern,
+			Failure: &junitFailure{Kind: g.Check,
+				Message: g.Check + ": " + firstLine(g.Text),
+				Text:    fmt.Sprintf("%s\nfailed runs (%d): %s\n%s", g.Text, g.Count, strings.Join(g.Runs, " "), g.Replay)}})
 	}
 	for _, text := range m.Errors {
 		cases = append(cases, junitCase{Name: "reports: " + firstLine(text),

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/openvstorage/arakoon-go/sim/internal/check"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
@@ -89,16 +90,20 @@ func exitFor(f *cluster.Failure) error {
 	return exitForCheck(f.Check)
 }
 
-// exitForCheck returns the exitError for a failure of the named check.
-func exitForCheck(check string) exitError {
-	switch check {
-	case "liveness", checkHung:
-		return exitLiveness
-	case "deterministic":
-		return exitDeterminism
-	default:
-		return exitSafety
+// classOf returns the class of the named check, which may also be a failure of a worker process.
+func classOf(id string) check.Class {
+	if id == checkHung {
+		return check.Liveness
 	}
+	return check.Named(id).Class
+}
+
+// exitForCheck returns the exitError for a failure of the named check. Lower codes are more severe.
+func exitForCheck(id string) exitError {
+	if id == "deterministic" {
+		return exitDeterminism
+	}
+	return [...]exitError{check.Safety: exitSafety, check.Liveness: exitLiveness, check.Performance: exitPerformance}[classOf(id)]
 }
 
 // outcome is the JSON representation of a run's result.
@@ -107,6 +112,7 @@ type outcome struct {
 	Seed      uint64            `json:"seed"`
 	Options   string            `json:"options"`
 	Check     string            `json:"check,omitempty"`
+	Class     string            `json:"class,omitempty"` // see check.Class
 	At        string            `json:"at,omitempty"`
 	Text      string            `json:"text,omitempty"`
 	Hash      string            `json:"hash"`
@@ -140,6 +146,7 @@ func outcomeOf(r *cluster.Result, name string) outcome {
 	}
 	if r.Failure != nil {
 		o.Check = r.Failure.Check
+		o.Class = classOf(o.Check).String()
 		o.At = seconds(r.Failure.At)
 		o.Text = r.Failure.Text
 	}

@@ -4,6 +4,7 @@ import (
 	"encoding/xml"
 	"fmt"
 	"os"
+	"strings"
 
 	"github.com/spf13/pflag"
 )
@@ -61,7 +62,8 @@ func (f *reportFiles) write(report any, suite *junitSuite) error {
 }
 
 // These types define the JUnit report. It has a single suite with one test case for all passing
-// seeds, one for each failure, and one for each missed or skipped coverage target.
+// seeds, one for each failure, and one for each missed or skipped coverage target. The class name of a failure
+// ends with the class of its check.
 type (
 	junitSuite struct {
 		XMLName  xml.Name    `xml:"testsuite"`
@@ -103,8 +105,8 @@ func junitOf(s *sweepResults, failed []junitCase) *junitSuite {
 	for _, skipped := range s.Skipped {
 		suite.Cases = append(suite.Cases, junitCase{Name: "targets: " + skipped, Skipped: &junitSkipped{Message: skipped}})
 	}
-	for i := range suite.Cases {
-		suite.Cases[i].Class = "arakoon-sim." + s.Command + "." + s.Profile
+	for i, c := range suite.Cases {
+		suite.Cases[i].Class = strings.TrimSuffix("arakoon-sim."+s.Command+"."+s.Profile+"."+c.Class, ".")
 	}
 	suite.Tests = len(suite.Cases)
 	suite.Skipped = len(s.Skipped)
@@ -116,7 +118,7 @@ func junitOf(s *sweepResults, failed []junitCase) *junitSuite {
 func seedCases(failures []outcome) []junitCase {
 	var cases []junitCase
 	for _, o := range failures {
-		cases = append(cases, junitCase{Name: o.Run,
+		cases = append(cases, junitCase{Class: classOf(o.Check).String(), Name: o.Run,
 			Failure: &junitFailure{Kind: o.Check, Message: o.Check + ": " + firstLine(o.Text), Text: o.Text + "\n" + o.Replay}})
 	}
 	return cases

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/openvstorage/arakoon-go/sim/internal/check"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/internal/exception"
@@ -49,8 +50,39 @@ type sweepResults struct {
 	Marks    map[string]uint64 `json:"marks"`
 	Failures []outcome         `json:"failures"`
 	targetResults
+	searchCounts // includes the focused runs
 
 	Exceptions exception.Runs `json:"runs_per_exception"` // includes the focused runs
+}
+
+// searchCounts counts the searches for a linearization, and those that have exceeded their limit.
+type searchCounts struct {
+	Searches  uint64 `json:"searches"`
+	Undecided uint64 `json:"undecided_searches"`
+}
+
+// exitForFailures returns the exitError for the most severe failure. There must be at least one.
+func (s *sweepResults) exitForFailures() exitError {
+	code := exitError(exitPerformance)
+	for _, o := range s.Failures {
+		code = min(code, exitForCheck(o.Check))
+	}
+	return code
+}
+
+// printChecks prints the uses of the exceptions, the undecided searches, and the failures of each class.
+func (s *sweepResults) printChecks(out io.Writer) {
+	fmt.Fprint(out, "runs per exception:")
+	for _, e := range exception.All() {
+		fmt.Fprintf(out, " %s=%d", e.Name, s.Exceptions[e.Name])
+	}
+	fmt.Fprintf(out, "\nsearches for a linearization: total=%d undecided=%d\n", s.Searches, s.Undecided)
+	var failed [check.Performance + 1]int
+	for _, o := range s.Failures {
+		failed[classOf(o.Check)]++
+	}
+	fmt.Fprintf(out, "broken guarantees: safety=%d liveness=%d\nmissed expectations: performance=%d\n",
+		failed[check.Safety], failed[check.Liveness], failed[check.Performance])
 }
 
 // summary is the result of the fuzz command, in the format that --json writes.
@@ -90,6 +122,7 @@ func (h *fuzzer) summary(interrupted bool) *summary {
 		s.Error = h.err.Error()
 	}
 	s.Exceptions = h.exceptions
+	s.searchCounts = h.searchCounts
 	for _, f := range config.Faults() {
 		s.Faults[f.String()] = h.faults[f]
 	}
@@ -125,8 +158,8 @@ func (h *fuzzer) report(cmd *cobra.Command, interrupted error) error {
 		h.print(out, s, verbose(cmd))
 	}
 	switch {
-	case len(h.failed) > 0:
-		return exitFor(h.failed[0].Failure)
+	case len(s.Failures) > 0:
+		return s.exitForFailures()
 	case interrupted != nil:
 		return interrupted
 	case h.err != nil:
@@ -156,7 +189,7 @@ func (h *fuzzer) print(out io.Writer, s *summary, all bool) {
 			s.printTargets(out)
 		}
 		h.printMembers(out)
-		printExceptions(out, s.Exceptions)
+		s.printChecks(out)
 		// A sweep that starts at a focused seed has no other runs, so each focused run counts as a seed.
 		seeds := max(cmp.Or(s.Seeds, s.Focused), 1)
 		fmt.Fprintf(out, "fuzz profile=%s seeds=%d focused=%d twice=%d events=%d virtual=%ss failures=%d uncovered=%s "+
@@ -174,15 +207,6 @@ func (h *fuzzer) printMembers(out io.Writer) {
 	fmt.Fprint(out, "disks and members:")
 	for _, f := range config.MemberFaults {
 		fmt.Fprintf(out, " %s=%d", f, h.faults[f]+h.focusedFaults[f])
-	}
-	fmt.Fprintln(out)
-}
-
-// printExceptions prints the number of runs in which each exception has waived a violation.
-func printExceptions(out io.Writer, runs exception.Runs) {
-	fmt.Fprint(out, "runs per exception:")
-	for _, e := range exception.All() {
-		fmt.Fprintf(out, " %s=%d", e.Name, runs[e.Name])
 	}
 	fmt.Fprintln(out)
 }

@@ -27,7 +27,8 @@ type tally struct {
 	cost    cost
 	failed  []failedSeed
 
-	exceptions exception.Runs // includes the focused runs
+	exceptions   exception.Runs // includes the focused runs
+	searchCounts                // includes the focused runs
 
 	// These slices hold one value per seed, for computing medians.
 	events, elections, powerLosses []uint64
@@ -44,6 +45,8 @@ type failedSeed struct {
 // add records the result of one run. twice specifies whether the seed was run a second time.
 func (t *tally) add(a *seedResult, twice bool) {
 	t.cost.add(a)
+	t.Searches += a.Stats.Searches
+	t.Undecided += a.Stats.Undecided
 	t.exceptions = t.exceptions.With(a.Exceptions)
 	if config.IsFocused(a.Seed) {
 		t.focused++

@@ -14,6 +14,7 @@ const (
 	exitLiveness      = 11
 	exitDeterminism   = 12
 	exitCoverage      = 13
+	exitPerformance   = 14
 	exitCodeUnwrapped = 1
 )
 

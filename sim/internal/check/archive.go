@@ -8,6 +8,7 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
@@ -46,6 +47,7 @@ type archiveWriter struct {
 func newArchiveChecker(w *cluster.World) *archiveChecker {
 	a := &archiveChecker{w: w, random: choice.NamedStream(w.Seed, "restores")}
 	a.Objects = archive.Memory{}
+	a.Exceptions = w.Exceptions
 	a.Retention = cluster.ArchiveOptions(&w.Opts).Retention
 	a.Now = func() core.WallTime { return core.WallTimeOf(w.TrueTime().Add(2 * cluster.MaxWallSkew)) }
 	a.References = func() (all []*oracle.Reference) {
@@ -143,7 +145,7 @@ func (a *archiveChecker) restore(c *archive.Catalog, r archive.Range, i core.Ins
 // checkBackup checks a full backup that a node has reported complete. The archive must hold a
 // verified backup with every update that was acknowledged before the request.
 func (a *archiveChecker) checkBackup(seat core.Seat, acknowledged core.Instance) {
-	if !a.HasVerifiedBackup(acknowledged) {
+	if !a.HasVerifiedBackup(acknowledged) && (acknowledged > a.damagedThrough || !a.excusesDamage()) {
 		a.w.Fail("archive-restores", "n%d reported a full backup, but no verified backup includes instance %d",
 			seat, acknowledged)
 	}
@@ -193,7 +195,7 @@ func (n *node) checkNewTimeline(name string) *oracle.Violation {
 		installed := n.checker.node(peer).archiving.installedThrough >= previous.End
 		behind := peer.Truth != n.Truth || peer.Position() <= previous.End || read.behind
 		keepers = append(keepers, logKeeper{Seat: peer.Seat, MayLack: installed || behind, Unanswered: read.unanswered,
-			LostData: peer.Corrupted || peer.DiskChanges > 0 || peer.Fills > 0})
+			LostData: n.W.Opts.HoldBytes > 0 || peer.Corrupted || peer.DiskChanges > 0 || peer.Fills > 0})
 	}
-	return checkArchiveGap(n.Seat, previous, keepers, n.W.Exceptions)
+	return n.W.Unless(checkArchiveGap(n.Seat, previous, keepers, n.W.Exceptions), exception.DamagedArchive, a.damagedThrough > 0)
 }

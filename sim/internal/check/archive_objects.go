@@ -3,6 +3,7 @@ package check
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/archive"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
@@ -28,7 +30,11 @@ type archiveRecord struct {
 	// branches are not the same as the numbered timelines of the archive.
 	References func() []*oracle.Reference
 
+	Exceptions exception.Uses
+
 	timelines []*archivedTimeline // sorted by number
+	// damagedThrough is the last instance that a damaged object can contain, or 0 if no object was damaged.
+	damagedThrough core.Instance
 }
 
 // instanceSpan is an inclusive range of instances.
@@ -55,6 +61,7 @@ type archivedTimeline struct {
 type archivedBackup struct {
 	instance core.Instance
 	verified bool
+	damaged  bool // the master may not know that, and still count the backup as verified
 }
 
 // Timeline returns the timeline with the given number, or nil if no object has ever belonged to it.
@@ -107,6 +114,9 @@ func (a *archiveRecord) Create(name string, data []byte) *oracle.Violation {
 		err = h.addBackup(name, data)
 	default:
 		err = h.addVerification(a.Objects, i)
+		if errors.Is(err, errReportsDamage) && a.excusesDamage() {
+			err = nil
+		}
 	}
 	if err != nil {
 		return oracle.Violated("archive-restores", "%s was written to an intact archive, but: %v", name, err)
@@ -172,14 +182,16 @@ func (h *archivedTimeline) addVerification(objects archive.Memory, i core.Instan
 	if err != nil {
 		return err
 	}
-	if v.Problem != "" || v.LogProblem != "" {
-		return fmt.Errorf("it reports the damage %q", v.Problem+v.LogProblem)
-	}
 	for k := range h.backups {
-		h.backups[k].verified = h.backups[k].verified || h.backups[k].instance == i
+		h.backups[k].verified = h.backups[k].verified || h.backups[k].instance == i && v.Problem == ""
+	}
+	if v.Problem != "" || v.LogProblem != "" {
+		return fmt.Errorf("%w %q", errReportsDamage, v.Problem+v.LogProblem)
 	}
 	return nil
 }
+
+var errReportsDamage = errors.New("it reports the damage")
 
 // match finds a branch of the cluster that agrees with all objects of h, of which name is the newest.
 func (a *archiveRecord) match(h *archivedTimeline, name string) *oracle.Violation {
@@ -212,9 +224,14 @@ func (h *archivedTimeline) AgreesWith(r *oracle.Reference) bool {
 }
 
 // Restorable returns the points that the present objects can restore, in order.
-func (h *archivedTimeline) Restorable() (spans []instanceSpan) {
+func (h *archivedTimeline) Restorable() []instanceSpan {
+	return h.spansFrom(slices.DeleteFunc(slices.Clone(h.backups), func(b archivedBackup) bool { return b.damaged }))
+}
+
+// spansFrom returns the points that the present segments can restore from the given backups, in order.
+func (h *archivedTimeline) spansFrom(backups []archivedBackup) (spans []instanceSpan) {
 	k := 0
-	for _, b := range h.backups {
+	for _, b := range backups {
 		if len(spans) > 0 && b.instance <= spans[len(spans)-1].To {
 			continue
 		}
@@ -229,7 +246,7 @@ func (h *archivedTimeline) Restorable() (spans []instanceSpan) {
 
 // HasVerifiedBackup reports whether h has a full backup of instance i or later that was verified.
 func (h *archivedTimeline) HasVerifiedBackup(i core.Instance) bool {
-	return slices.ContainsFunc(h.backups, func(b archivedBackup) bool { return b.verified && b.instance >= i })
+	return slices.ContainsFunc(h.backups, func(b archivedBackup) bool { return b.verified && !b.damaged && b.instance >= i })
 }
 
 // HasVerifiedBackup is like archivedTimeline.HasVerifiedBackup, but for all timelines.
@@ -254,9 +271,9 @@ func (a *archiveRecord) Delete(name string) *oracle.Violation {
 	case kind == "histories" && h == a.Newest():
 		return oracle.Violated("archive-retains", "%s was deleted, but it starts the current history", name)
 	}
-	before := h.Restorable()
+	before := h.spansFrom(h.backups) // the master may not know that a backup is damaged
 	if kind == "log" {
-		h.segments = slices.DeleteFunc(h.segments, func(s instanceSpan) bool { return s.From == i })
+		h.removeSegment(i)
 	}
 	if kind == "full" {
 		h.backups = slices.DeleteFunc(h.backups, func(b archivedBackup) bool { return b.instance == i })
@@ -264,12 +281,45 @@ func (a *archiveRecord) Delete(name string) *oracle.Violation {
 	return a.checkExpired(h, name, before)
 }
 
+func (h *archivedTimeline) removeSegment(first core.Instance) {
+	h.segments = slices.DeleteFunc(h.segments, func(s instanceSpan) bool { return s.From == first })
+}
+
+// Damage replaces the contents of an object, or removes it if data is nil. chosen is the last chosen instance.
+func (a *archiveRecord) Damage(name string, data []byte, chosen core.Instance) {
+	a.Objects[name] = data
+	if data == nil {
+		delete(a.Objects, name)
+	}
+	kind, number, i := parseObjectName(name)
+	h := a.Timeline(number)
+	if kind == "log" {
+		h.removeSegment(i)
+	}
+	for k := range h.backups {
+		h.backups[k].damaged = h.backups[k].damaged || kind == "full" && h.backups[k].instance == i
+	}
+	a.damagedThrough = chosen
+}
+
+// excusesDamage reports whether an object was damaged, and counts a use of the exception if so.
+func (a *archiveRecord) excusesDamage() bool {
+	return a.Exceptions.Waive(exception.DamagedArchive, a.damagedThrough > 0)
+}
+
+// excusesPoint is like excusesDamage for a point of h. A verified backup that follows all damage makes the later points
+// independent of it.
+func (a *archiveRecord) excusesPoint(h *archivedTimeline, i core.Instance) bool {
+	covers := func(b archivedBackup) bool { return b.verified && a.damagedThrough < b.instance && b.instance <= i }
+	return !slices.ContainsFunc(h.backups, covers) && a.excusesDamage()
+}
+
 func (a *archiveRecord) amongTwoNewestVerified(of *archivedTimeline, i core.Instance) bool {
 	newer := 0
 	for _, h := range slices.Backward(a.timelines) {
 		for _, b := range slices.Backward(h.backups) {
 			if h == of && b.instance == i {
-				return b.verified && newer < 2
+				return b.verified && !b.damaged && newer < 2
 			}
 			if b.verified {
 				newer++
@@ -283,7 +333,7 @@ func (a *archiveRecord) amongTwoNewestVerified(of *archivedTimeline, i core.Inst
 // The state after an instance is the state at every time until the next instance, so its age counts
 // from there. A point has expired if either the time of the log or the true time shows that.
 func (a *archiveRecord) checkExpired(h *archivedTimeline, name string, before []instanceSpan) *oracle.Violation {
-	after := h.Restorable()
+	after := h.spansFrom(h.backups)
 	var now time.Duration
 	for _, r := range a.References() {
 		now = max(now, r.Clock(r.Log.Prefix).Elapsed)

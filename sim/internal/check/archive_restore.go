@@ -40,7 +40,7 @@ func (a *archiveRecord) checkRange(who string, r core.ArchiveRange,
 	if h == nil {
 		return oracle.Violated("archive-restores", "%s advertises history %d, which does not exist", who, r.Timeline)
 	}
-	if i, missing := lastMissing(instanceSpan{r.From.Instance, r.To.Instance}, restorable(h)); missing {
+	if i, missing := lastMissing(instanceSpan{r.From.Instance, r.To.Instance}, restorable(h)); missing && !a.excusesPoint(h, i) {
 		return oracle.Violated("archive-restores", "%s advertises the instances %d to %d of history %d, but the objects for instance %d are missing",
 			who, r.From.Instance, r.To.Instance, r.Timeline, i)
 	}
@@ -59,8 +59,8 @@ func (a *archiveRecord) CheckCatalog() (*archive.Catalog, *oracle.Violation) {
 	if err != nil {
 		return nil, oracle.Violated("archive-restores", "the catalog cannot be read: %v", err)
 	}
-	for _, damage := range c.Damage {
-		return nil, oracle.Violated("archive-restores", "the catalog of an archive that nobody has damaged reports: %v", damage)
+	if len(c.Damage) > 0 && !a.excusesDamage() {
+		return nil, oracle.Violated("archive-restores", "the catalog of an archive that nobody has damaged reports: %v", c.Damage[0])
 	}
 	point := func(p archive.Point) core.ArchivePoint {
 		return core.ArchivePoint{Instance: p.Instance, Time: p.Clock.Time}
@@ -82,7 +82,7 @@ func (a *archiveRecord) TargetAt(r archive.Range, i core.Instance, byTime bool) 
 		t.Timeline = r.Timeline
 	}
 	at := reference.Clock(i).Time
-	if !byTime || at == 0 {
+	if !byTime || at == 0 || a.damagedThrough > 0 {
 		t.Instance = i
 		return t, i
 	}
@@ -105,12 +105,12 @@ func (a *archiveRecord) CheckRestore(c *archive.Catalog, t archive.Target, timel
 	want core.Instance) *oracle.Violation {
 	route, err := c.Locate(t)
 	if err != nil {
-		return oracle.Violated("archive-restores", "instance %d of history %d is advertised, but: %v", want, timeline, err)
+		return a.restoreFailed(timeline, want, "it cannot be located", err)
 	}
 	opts := kvstore.Options{Disk: simdisk.NewMem(0), Path: "restored", Cache: tree.NewCache(0), Functions: config.Functions()}
 	store, err := route.Open(archive.Replay{Store: opts, Owner: core.Incarnation{1}})
 	if err != nil {
-		return oracle.Violated("archive-restores", "instance %d of history %d is advertised, but its restore failed: %v", want, timeline, err)
+		return a.restoreFailed(timeline, want, "its restore failed", err)
 	}
 	defer store.Close()
 	if route.Timeline.Number != timeline || store.Applied() != want {
@@ -126,6 +126,14 @@ func (a *archiveRecord) CheckRestore(c *archive.Catalog, t archive.Target, timel
 	return nil
 }
 
+// restoreFailed returns the violation for an advertised point whose restore has ended with err.
+func (a *archiveRecord) restoreFailed(timeline int, i core.Instance, what string, err error) *oracle.Violation {
+	if a.excusesPoint(a.Timeline(timeline), i) {
+		return nil
+	}
+	return oracle.Violated("archive-restores", "instance %d of history %d is advertised, but %s: %v", i, timeline, what, err)
+}
+
 // CheckFounding is like CheckRestore, but runs the code of "arakoon restore", which founds a new cluster.
 // That cluster has other revisions, so only the native keys and the users are compared.
 func (a *archiveRecord) CheckFounding(c *archive.Catalog, t archive.Target, timeline int, want core.Instance,
@@ -133,7 +141,7 @@ func (a *archiveRecord) CheckFounding(c *archive.Catalog, t archive.Target, time
 	opts := kvstore.Options{Disk: simdisk.NewMem(0), Path: "restored", Cache: tree.NewCache(0), Functions: config.Functions()}
 	restored, err := a.found(c, t, opts, random)
 	if err != nil {
-		return oracle.Violated("archive-restores", "instance %d of history %d is advertised, but no cluster can be founded from it: %v", want, timeline, err)
+		return a.restoreFailed(timeline, want, "no cluster can be founded from it", err)
 	}
 	store, err := kvstore.Open(opts)
 	if err != nil {
@@ -178,7 +186,7 @@ type logKeeper struct {
 	// MayLack is true if the node has a reason not to hold the first entry that is not archived. It may
 	// have installed a snapshot or not learned the entry yet.
 	MayLack bool
-	// LostData is true if the node's disk has been corrupt, replaced or full.
+	// LostData is true if the node's disk has been corrupt, replaced or full, or its log may have exceeded its limit.
 	LostData bool
 	// Unanswered is the number of the master's requests for that entry to which it got no response.
 	Unanswered int

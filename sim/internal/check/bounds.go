@@ -81,57 +81,6 @@ func maxWaiting(w *cluster.World) int {
 	return maxWaitingPerClient*len(w.Clients)*max(1, w.Opts.Pipeline) + 32 + w.StepRequests
 }
 
-// checkJobConcurrency checks that a process does not exceed the concurrency limit of any job kind.
-// A host may run jobs in parallel, so two jobs of an exclusive kind would race on the same data.
-func checkJobConcurrency(seat core.Seat, jobs []*cluster.RunningJob) *oracle.Violation {
-	var out [replica.JobKinds]int
-	for _, r := range jobs {
-		k := r.Job.Kind
-		out[k]++
-		if out[k] > maxConcurrent(k) {
-			return oracle.Violated("bounded-resources", "n%d is running %d %s jobs concurrently, but the limit is %d", seat, out[k], k, maxConcurrent(k))
-		}
-	}
-	return nil
-}
-
-// checkImportExclusive checks that a snapshot import ran in isolation. The import job r must not
-// overlap with any job that uses the state machine or writes to the log.
-func checkImportExclusive(seat core.Seat, r *cluster.RunningJob) *oracle.Violation {
-	for _, k := range []replica.JobKind{replica.JobSync, replica.JobApply, replica.JobCheckpoint, replica.JobExport, replica.JobScrub} {
-		if r.Overlapped[k] {
-			return oracle.Violated("bounded-resources", "n%d installed a snapshot concurrently with a job of kind %s", seat, k)
-		}
-	}
-	return nil
-}
-
-// checkNoJobsAtReopen checks that a process that asks to be reopened has no job running.
-func (n *node) checkNoJobsAtReopen() {
-	if running := len(n.Jobs) + n.PendingResults; running > 0 {
-		n.W.Fail("bounded-resources", "n%d asked to be reopened while %d jobs are running", n.Seat, running)
-	}
-}
-
-// checkDestinationJob checks that the node accesses the backup destination in a job of the given kind.
-func (n *node) checkDestinationJob(want replica.JobKind) {
-	if kind := n.LastJob.Job.Kind; kind != want {
-		n.W.Fail("bounded-resources", "n%d accesses the destination in a job of kind %s", n.Seat, kind)
-	}
-}
-
-// maxConcurrent returns the number of jobs of kind k that package replica may run at the same time.
-func maxConcurrent(k replica.JobKind) int {
-	switch k {
-	case replica.JobRead:
-		return maxJobs
-	case replica.JobMaintenance:
-		return 3 // a free-space check and a write of the incident file may run alongside other maintenance
-	default:
-		return 1
-	}
-}
-
 // checkNoLeftoverFiles checks that an idle node has no temporary or unknown files on its disk.
 func (n *node) checkNoLeftoverFiles() *oracle.Violation {
 	for _, dir := range []string{".", cluster.LogDir} {
@@ -238,17 +187,6 @@ func checkSpins(seat core.Seat, spins int) *oracle.Violation {
 	if spins > maxSpins {
 		return oracle.Violated("bounded-resources", "n%d is spinning: it requested an immediate wake-up %d times in a row",
 			seat, spins)
-	}
-	return nil
-}
-
-// checkNoWritesAfterFatal checks that a process does not start a sync or checkpoint job while
-// reporting a fatal error. Such a job would write to the log or store that has just failed.
-func checkNoWritesAfterFatal(seat core.Seat, jobs []*replica.Job) *oracle.Violation {
-	for _, j := range jobs {
-		if j.Kind == replica.JobSync || j.Kind == replica.JobCheckpoint {
-			return oracle.Violated("bounded-resources", "n%d started a %s job while exiting with a fatal error", seat, j.Kind)
-		}
 	}
 	return nil
 }

@@ -2,7 +2,6 @@ package check
 
 import (
 	"errors"
-	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
@@ -26,33 +25,5 @@ func secondFlush(news func(*replica.Output)) func(bool) *oracle.Violation {
 			news(again)
 		}
 		return checkNoWorkLeft(0, 1, 9, again)
-	}
-}
-
-// Cases of bounded-backlog, which limits the messages that an event loop iteration sends after one
-// input.
-var backlogCases = []oracle.Case{
-	{Flaw: "a refusal goes out again and again", Run: repeatedMessage(&core.Nack{}, &core.Nack{Promised: core.Ballot{Round: 1}})},
-	{Flaw: "so does a question", Run: repeatedMessage(&core.PreVote{From: 7}, &core.PreVote{From: 8})},
-	{Flaw: "a reply is repeated to the same disk of a peer", Run: repeatedToDisk},
-}
-
-// repeatedToDisk sends six identical messages, which all address the same disk if flawed.
-func repeatedToDisk(flawed bool) *oracle.Violation {
-	all := slices.Repeat([]core.Envelope{{To: 1, ToInc: core.Incarnation{1}, Msg: &core.Identity{}}}, 6)
-	if !flawed {
-		all[0].ToInc = core.Incarnation{2}
-	}
-	return oracle.CheckRepeats(all, 1)
-}
-
-// repeatedMessage returns a case with six identical messages if flawed, and otherwise five.
-func repeatedMessage(m, other core.Message) func(bool) *oracle.Violation {
-	return func(flawed bool) *oracle.Violation {
-		var all []core.Envelope
-		for range 5 {
-			all = append(all, core.Envelope{To: 1, Msg: m})
-		}
-		return oracle.CheckRepeats(append(all, core.Envelope{To: 1, Msg: oracle.Pick(flawed, m, other)}), 1)
 	}
 }

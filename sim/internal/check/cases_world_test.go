@@ -77,7 +77,7 @@ func look(call, end int64, i core.Instance, key string, found bool) model.Op {
 
 // checked runs both checkers, with a set of "a" chosen at instance 1 and a set of "b" at 2.
 func checked(ops ...model.Op) *oracle.Violation {
-	return checkHistory(model.Checker{}, ops, oracle.ChosenValues(oracle.Set("a"), oracle.Set("b")).Order(), true)
+	return checkHistory(model.Checker{}, ops, oracle.ChosenValues(oracle.Set("a"), oracle.Set("b")).Order(), true, new(cluster.Stats))
 }
 
 var historyCases = []oracle.Case{
@@ -92,7 +92,7 @@ var historyCases = []oracle.Case{
 	{Flaw: "a weak read of a state that never was", Run: func(flawed bool) *oracle.Violation {
 		weak := look(0, 4, 1, "b", flawed)
 		weak.Weak = true
-		return checkHistory(model.Checker{}, []model.Op{weak}, oracle.ChosenValues(oracle.Set("a"), oracle.Set("b")).Order(), false)
+		return checkHistory(model.Checker{}, []model.Op{weak}, oracle.ChosenValues(oracle.Set("a"), oracle.Set("b")).Order(), false, new(cluster.Stats))
 	}},
 	{Flaw: "a stale read", Run: func(flawed bool) *oracle.Violation {
 		return checked(put(0, 4, 1, "a"), put(0, 4, 2, "b"), look(5, 6, oracle.Pick(flawed, core.Instance(1), 2), "b", !flawed))
@@ -398,25 +398,24 @@ var determinismCases = []oracle.Case{
 	}},
 }
 
+var exclusiveJobCases = []oracle.Case{
+	{Flaw: "two jobs sync the log", Run: func(flawed bool) *oracle.Violation {
+		second := oracle.Pick(flawed, replica.JobSync, replica.JobApply)
+		return checkJobConcurrency(0, []*cluster.RunningJob{{Job: &replica.Job{Kind: replica.JobSync}}, {Job: &replica.Job{Kind: second}}})
+	}},
+	{Flaw: "a process that must end begins to sync its log", Run: func(flawed bool) *oracle.Violation {
+		return checkNoWritesAfterFatal(0, []*replica.Job{{Kind: oracle.Pick(flawed, replica.JobSync, replica.JobImport)}})
+	}},
+	{Flaw: "a snapshot takes its place while something is applied", Run: func(flawed bool) *oracle.Violation {
+		r := new(cluster.RunningJob)
+		r.Overlapped[oracle.Pick(flawed, replica.JobApply, replica.JobRead)] = true
+		return checkImportExclusive(0, r)
+	}},
+}
+
 var boundsCases = []oracle.Case{
 	{Flaw: "a forwarded update is kept after its response", Run: func(flawed bool) *oracle.Violation {
 		return checkForwarding(1, &replica.Status{Forwarding: 1, ForwardingBytes: 10}, oracle.Pick(flawed, 0, 1), 10)
-	}},
-	{Flaw: "a segment is removed that a peer is being fed from", Run: func(flawed bool) *oracle.Violation {
-		n := collapsed()
-		last := inspect(n).segments()[0]
-		inspect(n).recordFetch(1, &core.Fetch{From: oracle.Pick(flawed, last.Top, last.Top+1)})
-		inspect(n).recordEntriesSent(1, &core.Entries{Entries: []core.Entry{{Instance: inspect(n).retention.fetches[1].From}}})
-		return inspect(n).checkSegmentRemoval(last.Number, n.W.Now+1)
-	}},
-	{Flaw: "a segment is removed that a peer was fed from last", Run: func(flawed bool) *oracle.Violation {
-		n := collapsed()
-		last := inspect(n).segments()[0]
-		inspect(n).recordFetch(1, &core.Fetch{From: last.Top})
-		for i := range oracle.Pick[core.Instance](flawed, 1, 2) {
-			inspect(n).recordEntriesSent(1, &core.Entries{Entries: []core.Entry{{Instance: last.Top + i}}})
-		}
-		return inspect(n).checkSegmentRemoval(last.Number, n.W.Now+1)
 	}},
 	{Flaw: "a node at rest keeps a segment that nobody needs", Run: func(flawed bool) *oracle.Violation {
 		s, m := nodeWithWholeLog()
@@ -425,12 +424,12 @@ var boundsCases = []oracle.Case{
 		}
 		return oracle.FirstOf(s.Found(), inspect(m).checkRetention())
 	}},
-	{Flaw: "a log is kept for a peer that takes a snapshot", Run: func(flawed bool) *oracle.Violation {
+	{Flaw: "a log is kept for a peer that has stopped fetching", Run: func(flawed bool) *oracle.Violation {
 		s, m := nodeWithWholeLog()
 		s.Opts.Retain = 8
-		inspect(m).recordFetch(1, &core.Fetch{From: 1})
+		inspect(m).recordFetch(&core.Fetch{From: 1})
 		if flawed {
-			inspect(m).recordSnapshotOffer(1)
+			s.Now += int64(2 * time.Minute)
 		}
 		return oracle.FirstOf(s.Found(), inspect(m).checkRetention())
 	}},
@@ -469,13 +468,6 @@ var boundsCases = []oracle.Case{
 	boundsCase("jobs pile up", func(n *cluster.Node, flawed bool) {
 		n.Jobs = make([]*cluster.RunningJob, maxJobs+oracle.Pick(flawed, 1, 0))
 	}),
-	{Flaw: "two jobs sync the log", Run: func(flawed bool) *oracle.Violation {
-		second := oracle.Pick(flawed, replica.JobSync, replica.JobApply)
-		return checkJobConcurrency(0, []*cluster.RunningJob{{Job: &replica.Job{Kind: replica.JobSync}}, {Job: &replica.Job{Kind: second}}})
-	}},
-	{Flaw: "a process that must end begins to sync its log", Run: func(flawed bool) *oracle.Violation {
-		return checkNoWritesAfterFatal(0, []*replica.Job{{Kind: oracle.Pick(flawed, replica.JobSync, replica.JobImport)}})
-	}},
 	{Flaw: "a log is looked after for ever", Run: func(flawed bool) *oracle.Violation {
 		n := &node{Node: &cluster.Node{}}
 		n.maintenance.logJobs = oracle.Pick(flawed, maxLogMaintenanceJobs, maxLogMaintenanceJobs-1)
@@ -490,11 +482,6 @@ var boundsCases = []oracle.Case{
 	{Flaw: "a process waits for room in memory that is there", Run: func(flawed bool) *oracle.Violation { return checkNotAwaitingMemory(0, true, !flawed) }},
 	{Flaw: "a log is kept for peers that it can't feed any more", Run: func(flawed bool) *oracle.Violation {
 		return checkLogReleased(0, replica.Status{Checkpoint: 50, OlderCheckpoint: 50, LogNeededFrom: oracle.Pick[core.Instance](flawed, 20, 51)})
-	}},
-	{Flaw: "a snapshot takes its place while something is applied", Run: func(flawed bool) *oracle.Violation {
-		r := new(cluster.RunningJob)
-		r.Overlapped[oracle.Pick(flawed, replica.JobApply, replica.JobRead)] = true
-		return checkImportExclusive(0, r)
 	}},
 	{Flaw: "a file is left over", Run: func(flawed bool) *oracle.Violation {
 		s := newStage(stage.Options(1))

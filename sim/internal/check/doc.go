@@ -52,6 +52,7 @@
 //	failstop.go                     valid reasons for a process to exit
 //	nowork.go                       work that an event loop iteration has left undone
 //	bounds.go                       limits on queues, jobs and files
+//	jobs.go                         jobs that must not run together
 //	retention.go                    limits on the log that a node keeps
 //	maintenance.go                  limits on background work
 //	transfer.go, transfer_rules.go  the progress of snapshot transfers

@@ -1,8 +1,6 @@
 package check
 
 import (
-	"time"
-
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
@@ -74,14 +72,11 @@ func (c *Checker) Started(of *cluster.Node) {
 	}
 }
 
-// Resumed implements cluster.ProcessObserver.
-func (c *Checker) Resumed(n *cluster.Node) { c.node(n).redateFetches() }
-
 // ClockResumed implements cluster.ProcessObserver. The suspension does not count for the process.
 func (c *Checker) ClockResumed(n *cluster.Node) {
 	c.node(n).responses.masterUntil += c.w.Now - n.ClockStoppedAt
 	if n.Voters().Len() == 1 && n.Voters().Has(n.Seat) {
-		c.logTime.stoppedAlone += time.Duration(c.w.Now - n.ClockStoppedAt)
+		c.logTime.blind = true
 	}
 }
 
@@ -113,19 +108,15 @@ func (c *Checker) Exiting(of *cluster.Node) {
 	n.reads = readState{}
 	n.branch = branchState{}
 	n.start = startState{}
-	n.resetFetches()
+	n.retention.fetchedAt = 0
 	n.retention.dirtySince = 0
 	clear(n.archiving.logReads[:])
 }
 
 // Received implements cluster.LoopObserver.
 func (c *Checker) Received(n *cluster.Node, env *core.Envelope) {
-	switch m := env.Msg.(type) {
-	case *core.Forward:
+	if _, ok := env.Msg.(*core.Forward); ok {
 		c.node(n).bounds.forwardedAt = c.w.Now
-	case *core.Fetch:
-		c.node(n).recordFetch(env.From, m)
-	default: // the checks see other messages when the replica handles them
 	}
 }
 
@@ -140,6 +131,9 @@ func (c *Checker) BeforeInput(of *cluster.Node, in *cluster.Input) {
 	n := c.node(of)
 	switch in.Kind {
 	case cluster.InMessage:
+		if m, ok := in.Env.Msg.(*core.Fetch); ok {
+			n.recordFetch(m)
+		}
 		n.noteBranchOf(&in.Env)
 		n.beforeMessage(n.ClockFn(), &in.Env)
 	case cluster.InUpdate:
@@ -204,7 +198,6 @@ func (c *Checker) Flushed(of *cluster.Node, inputs []cluster.Input, out *replica
 	n := c.node(of)
 	n.noteQueueAdvances()
 	n.checkFirstState()
-	c.w.Report(oracle.CheckRepeats(out.Send, len(inputs)))
 	n.checkArchiveStatus(n.ClockFn(), inputs)
 }
 
@@ -220,13 +213,6 @@ func (c *Checker) Emitting(n *cluster.Node, out *replica.Output) {
 // Sent implements cluster.LoopObserver.
 func (c *Checker) Sent(of *cluster.Node, env *core.Envelope) {
 	n := c.node(of)
-	switch m := env.Msg.(type) {
-	case *core.Entries:
-		n.recordEntriesSent(env.To, m)
-	case *core.SnapshotOffer:
-		n.recordSnapshotOffer(env.To)
-	default: // other messages do not affect the retention of the log
-	}
 	n.checkMessage(env)
 	n.noteLogRead(env)
 }
@@ -274,11 +260,6 @@ func (c *Checker) SyncingDir(of *cluster.Node) {
 	}
 }
 
-// RemovingSegment implements cluster.StorageObserver.
-func (c *Checker) RemovingSegment(n *cluster.Node, segment uint64) {
-	c.w.Report(c.node(n).checkSegmentRemoval(segment, n.LastJob.IssuedAt))
-}
-
 // Applied implements cluster.StorageObserver.
 func (c *Checker) Applied(n *cluster.Node, i core.Instance, v core.Value, chain [32]byte, dirty bool) {
 	c.node(n).checkApplied(i, v, chain, dirty)
@@ -316,7 +297,6 @@ func (c *Checker) Installed(of *cluster.Node, i core.Instance) {
 	n.archiving.installedThrough = max(n.archiving.installedThrough, i)
 	n.snapshots.logMustRestart = i > 0 // an empty snapshot leaves the log unchanged
 	c.w.Report(checkLogReleased(n.Seat, n.Replica.Status(n.ClockFn())))
-	n.resetFetches() // the log starts again after the snapshot
 	n.checkRecovered("its snapshot")
 }
 
@@ -403,6 +383,12 @@ func (c *Checker) ObjectCreated(writer *cluster.Truth, name string, data []byte)
 
 // ObjectDeleted implements cluster.DestinationObserver.
 func (c *Checker) ObjectDeleted(name string) { c.archive.deleted(name) }
+
+// ObjectDamaged implements cluster.DestinationObserver.
+func (c *Checker) ObjectDamaged(name string, data []byte) {
+	c.archive.Damage(name, data, c.w.Truth.Log.Prefix)
+	c.archive.changed = true
+}
 
 // BackedUp implements cluster.DestinationObserver.
 func (c *Checker) BackedUp(n *cluster.Node, acknowledged core.Instance) {

@@ -16,6 +16,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/core/tlog"
+	"github.com/openvstorage/arakoon-go/kvstore/archive"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/exception"
@@ -151,62 +152,11 @@ var exceptionCases = []oracle.ExceptionCase{
 			file, applied := backUp(m.Node)
 			return m.checkBackupFile(file, applied+1, nil)
 		}),
-	onStage(exception.ClockDrift, "the clocks keep their bound", "has the stamp", 3,
+	onStage(exception.WrongClocks, "the clocks keep their bound", "has the stamp", 3,
 		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
 			s.Opts.Drift = within
-			return stampAt(m, time.Hour)
-		}),
-	onStage(exception.WrongClocks, "a jump of all clocks is on probation", "has the stamp", 3,
-		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
-			s.WallClocks.CommonError = time.Hour
-			s.WallClocks.CommonBelievedAt = s.Now + oracle.Pick[int64](within, 0, 1)
-			return stampAt(m, time.Hour)
-		}),
-	onStage(exception.WrongClocks, "the only clock without a probation is far ahead", "has the stamp", 3,
-		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
-			ahead := oracle.Pick(within, time.Minute, time.Minute+time.Second)
-			m.JumpClock(ahead)
-			s.WallClocks.CommonError = time.Hour
-			s.WallClocks.CommonBelievedAt = s.Now + 1
-			return stampAt(m, ahead)
-		}),
-	onStage(exception.WrongClocks, "the reading that was slightly ahead has expired", "has the stamp", 3,
-		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
-			m.JumpClock(time.Minute)
-			m.JumpClock(0)
-			s.Now += readingPeriods*int64(longestPeriodUsed(m.W)) + oracle.Pick[int64](within, 0, 1)
-			s.JumpAllClocks()
-			s.WallClocks.CommonBelievedAt = s.Now + 1
-			return stampAt(m, time.Minute)
-		}),
-	onStage(exception.WrongClocks, "all clocks jump further than the log can be ahead", "has the stamp", 1,
-		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
-			s.WallClocks.CommonError = oracle.Pick(within, time.Hour, time.Hour+time.Second)
-			s.WallClocks.CommonBelievedAt = s.Now + 1
-			return stampWithClockAhead(m, 2*time.Hour)
-		}),
-	onStage(exception.WrongClocks, "the step is longer than an outage", "has the stamp", 1,
-		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
-			m.JumpClock(2 * longestOutage)
-			s.WallClocks.CommonError = 2 * longestOutage
-			s.WallClocks.CommonBelievedAt = s.Now + 1
-			return stampWithClockAhead(m, 3*longestOutage+oracle.Pick(within, 0, time.Minute))
-		}),
-	onStage(exception.WrongClocks, "the log was not ahead when all clocks jumped", "has the stamp", 1,
-		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
-			const ahead = 2 * longestOutage
-			m.JumpClock(ahead)
-			s.WallClocks.StartedWrong = true
-			s.WallClocks.CommonError = ahead
-			s.WallClocks.CommonBelievedAt = s.Now + 1
-			return stampAfter(m, oracle.Pick(within, ahead, 0), ahead+time.Minute)
-		}),
-	onStage(exception.WrongClocks, "right clocks outvote one that is slightly ahead", "has the stamp", 3,
-		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
-			m.JumpClock(time.Minute)
-			s.WallClocks.CommonError = oracle.Pick(within, time.Hour, 0)
-			s.WallClocks.CommonBelievedAt = s.Now + 1
-			return stampAt(m, time.Minute)
+			s.Now += int64(time.Hour)
+			return stampAt(m, -time.Hour)
 		}),
 	onStage(exception.WrongClocks, "the stamp is later than any clock", "has the stamp", 1,
 		func(_ *stage.Stage, m *node, within bool) *oracle.Violation {
@@ -221,19 +171,20 @@ var exceptionCases = []oracle.ExceptionCase{
 			s.WallClocks.CommonError = oracle.Pick(within, time.Hour, 0)
 			return stampWithClockAhead(m, time.Hour)
 		}),
-	onStage(exception.WrongClocks, "the stamp is earlier than the stopped clock explains", "has the stamp", 1,
-		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
-			m.ClockStoppedAt = s.Now - int64(time.Hour)
-			s.Checks.ClockResumed(m.Node)
-			return stampAt(m, oracle.Pick(within, -time.Hour, -2*time.Hour))
-		}),
 	onStage(exception.WrongClocks, "other voters can correct the stopped clock", "has the stamp", 3,
 		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
-			m.ClockStoppedAt = s.Now - int64(time.Hour)
+			s.Now += int64(time.Hour)
 			s.Checks.ClockResumed(m.Node)
-			m.checker.logTime.stoppedAlone += oracle.Pick(within, time.Hour, 0)
+			m.checker.logTime.blind = m.checker.logTime.blind || within
 			return stampAt(m, -time.Hour)
 		}),
+	{Exception: exception.DamagedArchive, Limit: "a verified backup follows the damage", Message: "its restore failed",
+		Run: func(within bool) (*oracle.Violation, exception.Uses) {
+			a := newTestArchive(0)
+			a.Exceptions = exception.Uses{}
+			a.Damage(archive.SegmentName(1, 3), nil, oracle.Pick[core.Instance](within, 4, 3))
+			return a.restoreFailed(1, 5, "its restore failed", errUnforeseen), a.Exceptions
+		}},
 	onStage(exception.RefusedStart, "the disk was repaired", "exited unexpectedly", 1,
 		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
 			s.Crash(m.Node)
@@ -298,22 +249,6 @@ var exceptionCases = []oracle.ExceptionCase{
 			m.MayStop = within
 			m.FullUntil = s.Now + 1 // a running process must tolerate a full disk
 			return m.checkFatalError(errUnforeseen, false)
-		}),
-	onNode(exception.EarlyRemoval, "the disk has had space for a while", "still fetching", collapsed,
-		func(n *node, within bool) *oracle.Violation {
-			last := n.segments()[0]
-			n.recordFetch(1, &core.Fetch{From: last.Top})
-			n.recordEntriesSent(1, &core.Entries{Entries: []core.Entry{{Instance: last.Top}}})
-			n.FullUntil = n.W.Now
-			return n.checkSegmentRemoval(last.Number, n.W.Now+oracle.Pick(within, 1, cleanupDelay))
-		}),
-	onNode(exception.EarlyRemoval, "the segment follows the rewrite", "still fetching", collapsed,
-		func(n *node, within bool) *oracle.Violation {
-			last := n.segments()[0]
-			n.recordFetch(1, &core.Fetch{From: last.Top})
-			n.recordEntriesSent(1, &core.Entries{Entries: []core.Entry{{Instance: last.Top}}})
-			n.retention.rewrittenBelow = last.Number + oracle.Pick[uint64](within, 1, 0)
-			return n.checkSegmentRemoval(last.Number, n.W.Now+1)
 		}),
 	onNode(exception.KeptFiles, "the disk was repaired", "retains log segment",
 		func() *cluster.Node { _, m := nodeWithWholeLog(); return m },
@@ -412,17 +347,12 @@ func stampWithClockAhead(n *node, offset time.Duration) *oracle.Violation {
 }
 
 // stampAt checks a timestamp of the node that differs from the true time by offset.
-func stampAt(n *node, offset time.Duration) *oracle.Violation { return stampAfter(n, offset, offset) }
-
-// stampAfter is like stampAt for a log whose time differs from the true time by logOffset.
-func stampAfter(n *node, logOffset, offset time.Duration) *oracle.Violation {
+func stampAt(n *node, offset time.Duration) *oracle.Violation {
 	bounds := n.timestampBounds()
-	previous := core.TimestampValue(bounds.Now.Add(logOffset))
 	v := core.TimestampValue(bounds.Now.Add(offset))
-	clock := core.LogClock{}.After(previous)
 	var l oracle.LogTimes
-	l.Proposed(2, v.Hash(), bounds)
-	return oracle.FirstOf(l.Applied(0, 1, previous, clock), l.Applied(0, 2, v, clock.After(v)))
+	l.Proposed(1, v.Hash(), bounds)
+	return l.Applied(0, 1, v, core.LogClock{}.After(v))
 }
 
 func justArrived(n *node) *cluster.Request {

@@ -38,7 +38,7 @@ func checkLinearizable(w *cluster.World) {
 		if w.Exceptions.Waive(exception.LeaseReads, w.Opts.MayReadStale() && c.CheckLogOrder(ops, t.Log.Order()) != nil) {
 			ops = withStaleReads(ops)
 		}
-		w.Report(checkHistory(c, ops, t.Log.Order(), search))
+		w.Report(checkHistory(c, ops, t.Log.Order(), search, &w.Stats))
 	}
 }
 
@@ -53,11 +53,13 @@ func withStaleReads(ops []model.Op) []model.Op {
 
 // checkHistory checks that ops is linearizable. It always checks the operations against the order
 // of the log. If search is true, it also searches for a valid order independently of the log.
-func checkHistory(c model.Checker, ops []model.Op, chosen model.ChosenLog, search bool) *oracle.Violation {
+func checkHistory(c model.Checker, ops []model.Op, chosen model.ChosenLog, search bool,
+	stats *cluster.Stats) *oracle.Violation {
 	if !search {
 		return linearizabilityViolation(c.CheckLogOrder(ops, chosen))
 	}
 	report, followed := c.CheckWithLog(ops, chosen)
+	stats.CountSearch(report.Verdict)
 	if report.Verdict == model.Undecided {
 		return linearizabilityViolation(followed)
 	}

@@ -323,7 +323,9 @@ func (l *liveness) submitMarker() {
 		}
 		l.marker = &cluster.Request{Op: workload.Operation{Update: command.Nop{}},
 			Encoded: command.Encode(command.Nop{}), Sent: w.Now,
-			OnResponse: func(r *cluster.Request) { l.acked = l.acked || r.Outcome == cluster.Success && r.Truth == w.Truth }}
+			OnResponse: func(r *cluster.Request) {
+				l.acked = l.acked || r == l.marker && r.Outcome == cluster.Success && r.Truth == w.Truth
+			}}
 		w.Push(cluster.Event{At: w.Now, Kind: cluster.EvRequest, Node: n.Id(), Life: n.Life, Req: l.marker})
 		return
 	}

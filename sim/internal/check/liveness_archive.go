@@ -73,8 +73,8 @@ func (l *liveness) archiveLacks() (lacks string, required bool) {
 	switch {
 	case h == nil || !h.AgreesWith(w.Truth.Reference):
 		lacks = "the current history is not the cluster's"
-	case !h.HasVerifiedBackup(0):
-		lacks = "the current history has no verified backup"
+	case !h.HasVerifiedBackup(l.checker.archive.damagedThrough + 1):
+		lacks = "the current history has no verified backup that follows all damage"
 	case len(ranges) == 0 || ranges[len(ranges)-1].Timeline != h.Number || ranges[len(ranges)-1].To.Instance < l.archive.through:
 		lacks = "the master does not advertise it"
 	case slices.ContainsFunc(ranges, func(r core.ArchiveRange) bool { return !l.checker.archive.Holds(r) }):

@@ -8,7 +8,7 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
-// quiescence implements the part of the liveness check that detects election and message storms. A
+// quiescence implements the part of bounded-resources that detects election and message storms. A
 // recovered cluster without client load is observed for a few lease periods, during which it must
 // hold almost no elections and send little besides heartbeats.
 type quiescence struct {
@@ -63,6 +63,9 @@ const (
 
 // beginQuiescence starts the observation of a recovered, idle cluster.
 func (l *liveness) beginQuiescence() {
+	for _, n := range l.checker.nodes {
+		n.retention.dirtySince = 0 // an earlier observation has not seen the checkpoints since
+	}
 	l.quiescence = quiescence{since: l.W.Now, campaigns: l.Campaigns, lossyCampaigns: l.lossyCampaigns,
 		messages: l.W.Stats.Messages, starts: processStarts(l.W), chosen: l.W.Truth.Log.Prefix}
 }
@@ -204,7 +207,7 @@ func shortestPeriod(w *cluster.World) int64 {
 // checkIdleElections checks that an idle cluster started at most limit election campaigns.
 func checkIdleElections(campaigns, limit uint64) *oracle.Violation {
 	if campaigns > limit {
-		return oracle.Violated("liveness", "an idle cluster started %d election campaigns in %d lease periods, but the limit is %d",
+		return oracle.Violated("bounded-resources", "an idle cluster started %d election campaigns in %d lease periods, but the limit is %d",
 			campaigns, idlePeriods, limit)
 	}
 	return nil
@@ -213,7 +216,7 @@ func checkIdleElections(campaigns, limit uint64) *oracle.Violation {
 // checkIdleMessages checks that an idle cluster sent at most limit messages.
 func checkIdleMessages(messages, limit uint64) *oracle.Violation {
 	if messages > limit {
-		return oracle.Violated("liveness", "an idle cluster sent %d messages in %d lease periods, but the limit is %d",
+		return oracle.Violated("bounded-resources", "an idle cluster sent %d messages in %d lease periods, but the limit is %d",
 			messages, idlePeriods, limit)
 	}
 	return nil
@@ -222,7 +225,7 @@ func checkIdleMessages(messages, limit uint64) *oracle.Violation {
 // checkIdleSyncs checks that an idle cluster synced its logs at most limit times.
 func checkIdleSyncs(syncs, limit uint64) *oracle.Violation {
 	if syncs > limit {
-		return oracle.Violated("liveness", "an idle cluster synced its logs %d times in %d lease periods, but the limit is %d",
+		return oracle.Violated("bounded-resources", "an idle cluster synced its logs %d times in %d lease periods, but the limit is %d",
 			syncs, idlePeriods/2, limit)
 	}
 	return nil

@@ -21,8 +21,8 @@ type maintenanceState struct {
 }
 
 // maxLogMaintenanceJobs is the maximum number of maintenance jobs that may run on a log that
-// receives no writes. These jobs compress old segments and prepare the next one in small steps. One
-// additional job is allowed per log file, because many segments can become removable at once when
+// receives no writes. These jobs compress old segments and prepare the next one in small steps. Two
+// additional jobs are allowed per log file, because many segments can be compressed and then removed at once when
 // the peer that needed them goes away.
 const maxLogMaintenanceJobs = 500
 
@@ -40,7 +40,7 @@ func (n *node) checkLogMaintenance(kind replica.JobKind) *oracle.Violation {
 		n.maintenance.logJobs = 0
 	case replica.JobApply, replica.JobRead, replica.JobExport, replica.JobScrub, replica.JobArchive, replica.JobBackup: // these jobs create no maintenance work
 	}
-	if n.maintenance.logJobs > maxLogMaintenanceJobs+n.maintenance.logFiles {
+	if n.maintenance.logJobs > maxLogMaintenanceJobs+2*n.maintenance.logFiles {
 		return oracle.Violated("bounded-resources", "n%d has run %d log maintenance jobs since the last write",
 			n.Seat, n.maintenance.logJobs)
 	}

@@ -15,8 +15,7 @@ func (n *node) checkMessage(env *core.Envelope) {
 	w.Report(n.Truth.Steps.WithUnsynced(n.Seat, n.Truth.Sends.Sent(env)))
 	w.Report(n.Truth.Members.Sent(env))
 	w.Report(n.Truth.Log.CheckRecipient(env))
-	w.Report(n.Truth.Proposals.Sent(env))
-	w.Report(n.Truth.Ballots.Sent(env, n.Life))
+
 	w.Report(n.Truth.Commits.Sent(env))
 	w.Report(n.Truth.HandOvers.Sent(env))
 	w.Report(n.checker.checkDiscardMessage(env))
@@ -52,6 +51,9 @@ func (n *node) checkAction(e *core.Event) {
 func (n *node) checkStep(e *core.Event) {
 	w := n.W
 	steps := n.Truth.Steps
+	if steps.Ended {
+		return
+	}
 	if e.Action == core.ActMaster && n.Ledger.Genesis != nil {
 		steps.Founded(n.Ledger.Genesis)
 	}

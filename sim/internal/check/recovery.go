@@ -98,7 +98,6 @@ func (n *node) checkDurableBatches() (found *oracle.Violation) {
 	if header >= 0 && n.mayRewriteLog() {
 		// The rewrite of a damaged log omits the entries of both checkpoints, even if they were still queued.
 		newest, older := n.Machine.Checkpoints()
-		n.retention.rewrittenBelow = n.Tap.Synced[header].Segment
 		n.Ledger.RewrittenThrough = min(newest, older)
 		n.Ledger.InStore = max(n.Ledger.InStore, n.Ledger.RewrittenThrough)
 	}

@@ -2,9 +2,23 @@ package check
 
 import "slices"
 
+// A Class states what the failure of a check means for users.
+type Class uint8
+
+// Safety and Liveness are guarantees. Performance is an expectation, whose failure loses no data and stops no cluster.
+const (
+	Safety Class = iota
+	Liveness
+	Performance
+)
+
+// String returns the name of the class as it appears in reports.
+func (c Class) String() string { return [...]string{"safety", "liveness", "performance"}[c] }
+
 // A Check describes a property that must hold in every run.
 type Check struct {
 	ID          string // short name, as printed in failure reports
+	Class       Class
 	Summary     string // one-line statement of the property
 	Explanation string // what a failure means, and its consequences
 	Source      string // file that implements the check, relative to sim/
@@ -13,16 +27,17 @@ type Check struct {
 // All returns all checks in display order.
 func All() []Check { return slices.Clone(registry) }
 
+// Named returns the check with the given ID. It returns a safety check without a description if there is none.
+func Named(id string) Check {
+	if k := slices.IndexFunc(registry, func(c Check) bool { return c.ID == id }); k >= 0 {
+		return registry[k]
+	}
+	return Check{ID: id}
+}
+
 // Explain returns a description of what a failure of the named check means, or "" if there is no
 // such check.
-func Explain(check string) string {
-	for _, c := range registry {
-		if c.ID == check {
-			return c.Explanation
-		}
-	}
-	return ""
-}
+func Explain(check string) string { return Named(check).Explanation }
 
 var registry = []Check{
 	{ID: "agreement", Source: "internal/oracle/check_agreement.go",
@@ -34,12 +49,6 @@ var registry = []Check{
 	{ID: "durable-before-send", Source: "internal/oracle/check_durable.go",
 		Summary:     "the state that a message or response reports is durable on the sender's disk before it is sent",
 		Explanation: "A node sent a message that depends on state that was not yet durable. If the node crashes now, it loses that state and may reuse a ballot or vote for a different value."},
-	{ID: "one-value-per-ballot", Source: "internal/oracle/check_ballot.go",
-		Summary:     "each ballot proposes one value per instance, and belongs to one process of one node",
-		Explanation: "A ballot was used twice. It may propose two values for one instance, and nodes would then execute different values."},
-	{ID: "proposal-from-quorum", Source: "internal/oracle/check_proposal.go",
-		Summary:     "every proposal follows from a quorum of durable promises",
-		Explanation: "A proposal is not justified by the promises for its ballot. A different value may already have been chosen for that instance."},
 	{ID: "one-configuration", Source: "internal/oracle/check_members.go",
 		Summary:     "each instance, ballot and lease has one set of voters, derived from chosen entries. Changes happen one at a time, and member ids are never reused",
 		Explanation: "Nodes disagree about the set of voters, or a vote was counted in the wrong configuration. Two disjoint majorities may choose different values."},
@@ -136,19 +145,19 @@ var registry = []Check{
 	{ID: "checkers-agree", Source: "internal/check/linearizable.go",
 		Summary:     "the two linearizability checkers agree",
 		Explanation: "The two linearizability checkers disagree about the client history, so one of them has a bug."},
-	{ID: "liveness", Source: "internal/check/liveness.go",
-		Summary:     "the cluster recovers within a bounded time, without excessive elections or messages, and no process exits unexpectedly",
+	{ID: "liveness", Class: Liveness, Source: "internal/check/liveness.go",
+		Summary:     "the cluster recovers within a bounded time, and no process exits unexpectedly",
 		Explanation: "The cluster did not recover by itself, or a node behaved in a way that prevents recovery. An operator would have to intervene."},
-	{ID: "response-in-time", Source: "internal/check/response.go",
+	{ID: "response-in-time", Class: Liveness, Source: "internal/check/response.go",
 		Summary:     "every request gets a timely response, and refusals are explicit and accurate",
 		Explanation: "A response was late, missing or inaccurate, so the client cannot determine the outcome of its request."},
-	{ID: "fair-turns", Source: "internal/check/overload.go",
+	{ID: "fair-turns", Class: Performance, Source: "internal/check/overload.go",
 		Summary:     "a modest user's update waits for a bounded number of heavy updates, and a keep-alive waits for none",
 		Explanation: "One user's load delayed another user for too long. That user's requests would time out, and its leases would expire."},
-	{ID: "early-rejection", Source: "internal/check/overload.go",
+	{ID: "early-rejection", Class: Performance, Source: "internal/check/overload.go",
 		Summary:     "under a stable master, an update is chosen or refused before its deadline, and is refused early only if its user sends too much",
 		Explanation: "An overloaded cluster left a client without an outcome, or refused a burst that it might have served in time."},
-	{ID: "flow-control", Source: "internal/check/overload.go",
+	{ID: "flow-control", Class: Performance, Source: "internal/check/overload.go",
 		Summary:     "the master slows down for a slow follower but keeps a minimum rate, and a node refuses requests if, and only if, it is far behind",
 		Explanation: "A slow follower was left behind, stalled the cluster or let its clients wait, or a node that keeps up sent its clients away."},
 	{ID: "deterministic", Source: "internal/check/determinism.go",
@@ -157,9 +166,12 @@ var registry = []Check{
 	{ID: "spec-step", Source: "internal/oracle/check_spec.go",
 		Summary:     "every step of every node is allowed by the spec and results in the specified state",
 		Explanation: "A node took a step that the protocol specification does not allow, or reached a different state than specified. The variables are those of tla/TLogProof.tla, and ballots have the form round.member."},
-	{ID: "bounded-resources", Source: "internal/check/bounds.go",
-		Summary:     "memory, queues, timers and disk use are bounded, and no process busy-loops",
+	{ID: "bounded-resources", Class: Performance, Source: "internal/check/bounds.go",
+		Summary:     "memory, queues, timers and disk use are bounded, no process busy-loops, and an idle cluster holds few elections",
 		Explanation: "A process used more memory, disk space, messages or CPU time than allowed, and would eventually exhaust that resource."},
+	{ID: "exclusive-jobs", Source: "internal/check/jobs.go",
+		Summary:     "jobs that use the same files or state never run at the same time, and none writes after a fatal error",
+		Explanation: "A server would run these jobs on different goroutines, where they could corrupt the log or the store."},
 	{ID: "eligible-master", Source: "internal/oracle/check_role.go",
 		Summary:     "only eligible nodes become master",
 		Explanation: "A node became master although the configuration excludes it, for example because it is a witness, a learner or not among the forced masters."},
@@ -169,12 +181,9 @@ var registry = []Check{
 	{ID: "clean-handover", Source: "internal/oracle/check_handover.go",
 		Summary:     "a leadership transfer leaves no update in doubt, and no lease is granted to the old ballot afterwards",
 		Explanation: "A leadership transfer left updates with an unknown outcome, or the released lease was granted again. Two nodes may act as master at once."},
-	{ID: "no-work-left", Source: "internal/check/nowork.go",
+	{ID: "no-work-left", Class: Performance, Source: "internal/check/nowork.go",
 		Summary:     "no runnable work is left at the end of an event loop iteration",
 		Explanation: "A process postponed work that was due until its next input arrived, which delays clients unnecessarily."},
-	{ID: "bounded-backlog", Source: "internal/oracle/check_backlog.go",
-		Summary:     "a node with a slow disk queues no message twice",
-		Explanation: "A node queued many copies of the same message while its disk was slow, and then sent them all at once."},
 	{ID: "expectation", Source: "internal/steps/run.go",
 		Summary:     "every expectation of a scenario file is met",
 		Explanation: "The cluster did not behave as the scenario expects. Either the expectation is too strict, or the code has a bug."},

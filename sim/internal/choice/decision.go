@@ -114,6 +114,9 @@ const (
 	DecideCancel                                     // whether and when a client cancels a forwarded update
 	DecideBackupHold                                 // how long an operator waits before reading a backup
 	DecideHostile                                    // which forged messages a removed member sends, if any
+	DecideIOError                                    // which disk operation of a job fails, if any
+	DecideDestinationDamage                          // which object of the archive is damaged in a time slot, if any
+	DecideMistake                                    // whether an operator restores a lost datacentre by mistake
 	DecisionEnd
 )
 
@@ -127,7 +130,7 @@ var decisionNames = [...]string{"", "lose", "duplicate", "delay", "copy-delay", 
 	"crawl", "sync-aim", "together", "call-late", "alike", "result", "mixed", "unnamed", "cut-write", "misread", "misread-at", "misread-again", "lose-site", "astray",
 	"rot-head", "build", "inject", "mid-change", "users", "lease-period", "disaster", "disaster-part", "clock-jump",
 	"all-clocks-jump", "outage", "outage-who", "dest-delay", "dest-fault", "backup-now",
-	"cancel", "backup-hold", "hostile"}
+	"cancel", "backup-hold", "hostile", "io-error", "dest-damage", "mistake"}
 
 func (k DecisionKind) String() string { return decisionNames[k] }
 

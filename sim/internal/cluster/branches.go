@@ -59,7 +59,6 @@ func (w *World) addBranch(t, parent *Truth, shared core.Instance) {
 	t.origin = origin{Number: len(w.Truths), parent: parent, shared: shared, born: w.Now}
 	t.Submissions = parent.Submissions.Fork()
 	t.Orders = parent.Orders
-	t.Proposals.OnNew = w.Coverage.Proposed
 	w.Truths = append(w.Truths, t)
 	if w.branchOfDisk == nil {
 		w.branchOfDisk = map[core.Incarnation]*Truth{}
@@ -77,14 +76,11 @@ func (w *World) fork(old *Truth) {
 	ballot := old.Log.Override.Vote.Ballot
 	w.TraceCluster(trace.World, -1, "history %d forks from history %d at instance %d", len(w.Truths), old.Number, shared+1)
 	w.Coverage.Hit(MarkForked)
-	t := &Truth{Steps: old.Steps, Ballots: old.Ballots, HandOvers: old.HandOvers, Members: old.Members,
-		StepDowns: old.StepDowns,
+	t := &Truth{Steps: old.Steps, HandOvers: old.HandOvers, Members: old.Members, StepDowns: old.StepDowns,
 		Preferred: old.Preferred, Leases: oracle.Leases{Holder: core.NoSeat}, Cache: old.Cache,
 		Serving: oracle.Serving{Acknowledged: min(old.Serving.Acknowledged, shared), Published: min(old.Serving.Published, shared)}}
-	t.branchInSteps = t.Steps.Fork(old.branchInSteps, shared)
 	t.setChosenLog(old.Log.Fork(w.ledgers(), w.votersChanged(t)), &w.Opts)
 	t.Sends = old.Sends.Fork(t.Log)
-	t.Proposals = old.Proposals.Fork(t.Log)
 	t.LogTimes = old.LogTimes.Fork()
 	t.Commits = old.Commits.Fork(t.Log)
 	t.Applies = old.Applies.Fork(t.Log, shared)
@@ -94,7 +90,6 @@ func (w *World) fork(old *Truth) {
 		if n.Truth == old && n.IsRunning() && n.Position() <= shared && !n.Replica.Status(n.ClockFn()).Install.Running {
 			n.Truth = t
 			n.Ledger.Join(t.Log)
-			t.Steps.Move(n.Seat, t.branchInSteps)
 			// An earlier process may have applied instances of the old branch without recording their commit.
 			w.Checks.DiskChanged(n)
 		} else if n.Truth != old && n.Truth.SameCluster(old) {
@@ -179,7 +174,6 @@ func (n *Node) join(t *Truth) {
 	}
 	n.Truth = t
 	n.Ledger.Join(t.Log)
-	t.Steps.Move(n.Seat, t.branchInSteps)
 	t.Commits.Restarted(n.Seat)
 	t.Applies.Recovered(n.Seat, 0)
 	if n.IsRunning() {

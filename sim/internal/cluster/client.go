@@ -42,16 +42,15 @@ type Client struct {
 
 // Request is a request from a client or operator to a node, together with its outcome.
 type Request struct {
-	Client    *Client // nil unless the request belongs to the client workload
-	try       uint32
-	Op        workload.Operation
-	Admin     AdminOp // set instead of Op for an admin request
-	Stops     bool    // the admin request shuts the process down
-	Collapses bool    // the admin request collapses the log
-	Encoded   []byte
-	Node      uint8
-	Sent      int64 // simulated time at which the request was sent
-	Taken     int64 // simulated time at which a process accepted the request
+	Client  *Client // nil unless the request belongs to the client workload
+	try     uint32
+	Op      workload.Operation
+	Admin   AdminOp // set instead of Op for an admin request
+	Stops   bool    // the admin request shuts the process down
+	Encoded []byte
+	Node    uint8
+	Sent    int64 // simulated time at which the request was sent
+	Taken   int64 // simulated time at which a process accepted the request
 
 	ended    bool // the client is no longer waiting for a response
 	Outcome  outcome
@@ -63,11 +62,14 @@ type Request struct {
 	Refused  string // error text, if the request was rejected
 	// ResultUnreadable is true if the update was executed, but the value that it returns is on a corrupt page.
 	ResultUnreadable bool
-	// versionRefused is true if the request was rejected because some node's binary is too old or
-	// lacks a user function.
-	versionRefused bool
-	err            error // error returned for an admin request
-	OnResponse     func(*Request)
+	// afterVerdict is true if the request arrived at a node that knew of its diverged store.
+	afterVerdict bool
+	// finalRefusal is true if the request was rejected for a reason that a retry does not remove. Either it exceeds a
+	// limit, or some node's binary is too old or lacks a user function.
+	finalRefusal bool
+	exceedsLimit bool  // the update is longer than Options.ValueLimit
+	err          error // error returned for an admin request
+	OnResponse   func(*Request)
 	// Inspect, if not nil, is called with the view that serves a consistent read.
 	Inspect func(*kvstore.View, core.Instance)
 	forwarding
@@ -213,7 +215,7 @@ func (c *Client) handleResponse(r *Request) {
 	if c == nil || c.Current != r || r.ended {
 		return
 	}
-	if r.Outcome != NothingHappened || r.versionRefused {
+	if r.Outcome != NothingHappened || r.finalRefusal {
 		c.end(r)
 		return
 	}
@@ -304,6 +306,7 @@ func (c *Client) learn(r *Request) {
 func (n *Node) request(e *Event) {
 	w := n.W
 	r := e.Req
+	r.afterVerdict = n.isRefuted()
 	if r.AnyNode {
 		r.arrivedAt(n)
 	}
@@ -466,11 +469,9 @@ func (n *Node) HandleResponse(a *replica.Response) {
 	case r.Admin != nil:
 		r.Applied = a.Result
 		n.finishAdmin(r, a.Err)
-	case errors.Is(a.Err, replica.ErrNotMaster), errors.Is(a.Err, replica.ErrBusy), isVersionRefusal(a.Err), errors.Is(a.Err, replica.ErrNoMaster), errors.Is(a.Err, replica.ErrRemoved),
-		errors.Is(a.Err, replica.ErrDiskFull), errors.Is(a.Err, replica.ErrNoView), errors.Is(a.Err, replica.ErrReadOnly),
-		r.AnyNode && errors.Is(a.Err, replica.ErrBehind), r.cancelled && errors.Is(a.Err, replica.ErrCancelled):
+	case r.isRefusal(a.Err):
 		r.Refused = a.Err.Error()
-		r.versionRefused = isVersionRefusal(a.Err)
+		r.finalRefusal = isVersionRefusal(a.Err) || r.isRejection(a.Err)
 		n.W.Coverage.refused(r, a.Err)
 		if r.Op.Update != nil && !r.refusalImplied {
 			n.Truth.Submissions.Refused(r.Encoded)
@@ -507,11 +508,49 @@ func (n *Node) HandleResponse(a *replica.Response) {
 	}
 }
 
+// refusals lists the errors that state that a request was not executed, each with the coverage mark of an update
+// that has received it.
+var refusals = []struct {
+	err  error
+	mark Mark
+}{
+	{replica.ErrNotMaster, MarkErrNotMaster}, {replica.ErrNoMaster, MarkErrNoMaster}, {replica.ErrBusy, MarkErrBusy},
+	{replica.ErrRemoved, MarkErrRemoved}, {replica.ErrDiskFull, MarkErrDiskFull}, {replica.ErrNoView, MarkErrNoView},
+	{replica.ErrReadOnly, MarkErrReadOnly}, {replica.ErrBehind, MarkErrBehind}, {replica.ErrCancelled, MarkErrCancelled},
+	{replica.ErrRejected, MarkErrRejected},
+}
+
+// isRefusal reports whether err states that r was not executed, and is possible for such a request.
+func (r *Request) isRefusal(err error) bool {
+	switch {
+	case errors.Is(err, replica.ErrBehind):
+		return r.AnyNode
+	case errors.Is(err, replica.ErrCancelled):
+		return r.cancelled
+	case errors.Is(err, replica.ErrRejected):
+		return r.isRejection(err)
+	}
+	for _, known := range refusals {
+		if errors.Is(err, known.err) {
+			return true
+		}
+	}
+	return isVersionRefusal(err) || r.isRejection(err)
+}
+
+// isRejection reports whether err rejects an update that exceeds Options.ValueLimit.
+func (r *Request) isRejection(err error) bool {
+	return r.exceedsLimit && (errors.Is(err, replica.ErrRejected) || errors.As(err, new(*command.Error)))
+}
+
 // Reply sends the response to r with outcome o. The response may be lost or delayed. A success that
 // may be based on a diverged store is reported as Unknown.
 func (n *Node) Reply(r *Request, o outcome) {
 	w := n.W
 	r.Truth = n.Truth
+	if o == Success && r.Admin == nil && r.afterVerdict && n.isRefuted() {
+		w.Fail("same-state", "n%d served a request after it had found that its digest differs: %s", n.Seat, r)
+	}
 	if o == Success && r.Admin == nil && w.Exceptions.Waive(exception.DivergedState, n.mayHaveDiverged(r)) {
 		o = Unknown
 	}
@@ -530,6 +569,11 @@ func (n *Node) Reply(r *Request, o outcome) {
 	}
 	w.Line(trace.Client, n.Id(), "responds to %s", r)
 	w.Push(Event{At: w.Now + d, Kind: EvResponse, Node: n.Id(), Req: r})
+}
+
+// isRefuted reports whether the node's store has diverged, and the node has learned that its digest differs.
+func (n *Node) isRefuted() bool {
+	return n.Diverged && n.IsRunning() && n.Status().Verdict != core.VerdictNone
 }
 
 // mayHaveDiverged reports whether the response to r may be based on a store that the simulator has made

@@ -43,11 +43,13 @@ type nodeCoverage struct {
 	campaignBallot core.Ballot // ballot of the node's latest campaign
 	campaignAt     int64
 	commit         core.Instance
+	proposed       core.Instance // last instance that the node has sent in its ballot
 	// refused is true if the node rejected a request just after a restart, while it was waiting for
 	// its earlier lease grants to expire.
 	refused     bool
-	batches     int  // log batches synced
-	installed   bool // a snapshot was installed and the log has not been synced since
+	batches     int           // log batches synced
+	installed   bool          // a snapshot was installed and the log has not been synced since
+	fetchFrom   core.Instance // first instance of the latest request for entries
 	fetching    bool
 	source      core.Seat
 	served      bool  // the node held the lease when it was paused
@@ -125,6 +127,7 @@ func (k *coverage) becameMaster(n *Node, b core.Ballot) {
 	k.successor = core.NoSeat
 	k.leader = masterProcess{n.Seat, n.Life}
 	k.seats[n.Seat].ballot = b
+	k.seats[n.Seat].proposed = 0
 }
 
 // sent updates the coverage marks for an outgoing message.
@@ -143,6 +146,16 @@ func (k *coverage) sent(env *core.Envelope) {
 		}
 	case *core.Accept:
 		k.HitIf(len(m.Values) > 0 && k.leader.seat != env.From && k.leader.seat != core.NoSeat, MarkOldMaster)
+		for j, v := range m.Values {
+			if i := m.From + core.Instance(j); i > s.proposed {
+				s.proposed = i
+				k.proposed(env.From, m.B, i, oracle.DigestOf(v))
+			}
+		}
+	case *core.SnapshotOffer:
+		k.HitIf(k.seats[env.To].fetchFrom >= max(k.w.Nodes[env.From].Status().Log.Base, 1), MarkSnapshotFaster)
+	case *core.Fetch:
+		s.fetchFrom = m.From
 	case *core.SnapshotFetch:
 		k.HitIf(!m.Begin && s.fetching && s.source != env.To, MarkSnapshotResumed)
 		s.fetching = true
@@ -168,8 +181,8 @@ func (k *coverage) received(env *core.Envelope) {
 	}
 }
 
-// Proposed updates the coverage marks when ballot b first proposes a value for instance i.
-func (k *coverage) Proposed(seat core.Seat, b core.Ballot, i core.Instance, digest uint64) {
+// proposed updates the coverage marks when ballot b first proposes a value for instance i.
+func (k *coverage) proposed(seat core.Seat, b core.Ballot, i core.Instance, digest uint64) {
 	g := k.w.Nodes[seat].Truth.Log
 	if i >= core.Instance(len(g.Slots)) {
 		return
@@ -291,6 +304,9 @@ func (k *coverage) readMissedLease(n *Node) {
 // refused is called when a process has rejected a request.
 func (k *coverage) refused(r *Request, why error) {
 	k.HitIf(errors.Is(why, replica.ErrOldVersion), MarkTooEarly)
+	for _, known := range refusals {
+		k.HitIf(r.Op.Update != nil && errors.Is(why, known.err), known.mark)
+	}
 	if errors.Is(why, replica.ErrBusy) {
 		long := k.w.Now-r.Taken > int64(k.w.Opts.Lease)/2
 		k.HitIf(long, MarkBusyMemory)

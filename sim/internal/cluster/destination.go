@@ -1,12 +1,14 @@
 package cluster
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
+	"strings"
 	"testing/iotest"
-	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
@@ -44,10 +46,9 @@ var (
 // ArchiveOptions returns the options of the nodes' archivers, except for the destination. All periods
 // scale with the lease period.
 func ArchiveOptions(o *config.Options) archive.Options {
-	tenths := func(n int) time.Duration { return o.Lease * time.Duration(n) / 10 }
-	return archive.Options{Destination: "the simulated destination", Interval: tenths(o.Archive),
-		Retention:     tenths(o.ArchiveRetention),
-		SegmentPeriod: o.Lease / 2, CheckPeriod: 3 * o.Lease, IdlePeriod: 3 * o.Lease, Timeout: 2 * o.Lease,
+	return archive.Options{Destination: "the simulated destination", Interval: o.Tenths(o.Archive),
+		Retention: o.Tenths(o.ArchiveRetention), SegmentPeriod: o.Tenths(cmp.Or(o.ArchivePeriod, 5)),
+		CheckPeriod: 3 * o.Lease, IdlePeriod: 3 * o.Lease, Timeout: o.Tenths(cmp.Or(o.ArchiveTimeout, 20)),
 		SegmentBytes: o.ArchiveBytes, ChunkBytes: o.ArchiveBytes}
 }
 
@@ -69,7 +70,37 @@ func (d *Destination) slot(slot uint32) {
 	if d.w.Opts.Archive > 0 && !d.w.Healed {
 		d.drawOutages(slot)
 		d.drawBackup(slot)
+		d.drawDamage(slot)
 	}
+}
+
+// drawDamage may corrupt or delete one object. The marker is spared, because only an operator can replace it.
+func (d *Destination) drawDamage(slot uint32) {
+	w := d.w
+	id := choice.Identity{N: slot}
+	c := w.Choose(id, choice.DecideDestinationDamage, choice.Odds{PPM: w.Opts.Rates[config.FaultDestinationDamage], Outcomes: OffsetSteps})
+	if c == 0 {
+		return
+	}
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(d.objects)), func(name string) bool { return name == archive.MarkerName })
+	if len(names) == 0 {
+		w.noEffect(id, choice.DecideDestinationDamage, "the archive is empty")
+		return
+	}
+	pick := choice.Mix(uint64(c))
+	name := names[c%len(names)]
+	var data []byte
+	if pick%3 == 0 && !strings.HasPrefix(name, "histories/") {
+		w.TraceCluster(trace.Fault, -1, "%s disappears from the destination", name)
+		delete(d.objects, name)
+	} else {
+		w.TraceCluster(trace.Fault, -1, "%s is corrupted in the destination", name)
+		data = slices.Clone(d.objects[name])
+		data[pick/3%uint64(len(data))] ^= byte(1 + w.Counts[config.FaultDestinationDamage]%255)
+		d.objects[name] = data
+	}
+	w.Counts[config.FaultDestinationDamage]++
+	w.Checks.ObjectDamaged(name, data)
 }
 
 // drawBackup may ask the master for a full backup.

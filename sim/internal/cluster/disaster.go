@@ -357,7 +357,6 @@ func (w *World) RollBack(images ...Image) {
 	t.Log.RolledBack()
 	t.Steps.RolledBack()
 	t.forgetBallots(w.ledgers())
-	t.Proposals.OnNew = w.Coverage.Proposed
 	w.Disaster.beginAftermath()
 }
 

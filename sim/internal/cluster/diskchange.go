@@ -23,14 +23,10 @@ type diskChangeState struct {
 }
 
 // SetDisk installs the disk d in a stopped node. holds is the ledger that records the contents of
-// d. The checks keep a copy of the old ledger, because a ballot may still depend on the promises
-// recorded there.
+// d.
 func (n *Node) SetDisk(d *simdisk.Mem, holds *oracle.Ledger) {
 	w := n.W
 	w.Counts[config.FaultFilled] += uint64(n.Disk.Counters().Full)
-	for _, t := range w.Truths { // a node that fits several branches may have promised in each of them
-		t.Proposals.Retire(n.Ledger)
-	}
 	n.Truth.Steps.Wiped(n.Seat)
 	*n.Ledger = *holds
 	n.Disk = d
@@ -125,7 +121,6 @@ func (w *World) votersChanged(t *Truth) func(*oracle.Configuration) {
 	return func(c *oracle.Configuration) {
 		ids := w.memberIDs(c)
 		w.TraceCluster(trace.World, -1, "instance %d is chosen: the member IDs from instance %d are %v", c.At, c.From, ids)
-		t.Steps.Enter(t.branchInSteps)
 		t.Steps.Changed(c.At, c.From, ids)
 		if t.Log != nil && c.Seats == t.Log.Configuration(c.At).Seats {
 			w.Counts[config.FaultReadmitted]++

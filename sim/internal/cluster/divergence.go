@@ -17,7 +17,7 @@ import (
 // would after a bit flip in memory or with non-deterministic code. The node's log remains correct,
 // so the cluster must detect the divergence by comparing digests and repair the node with a
 // snapshot. No protocol can prevent the node from returning wrong data until then, so the simulator
-// hides its responses from clients. A peer that installs the node's snapshot in that time diverges too.
+// hides its responses from clients until the verdict. A peer that installs the node's snapshot in that time diverges too.
 
 // drawDivergence randomly selects the node, if any, that will misapply its next update.
 func (m *Nemesis) drawDivergence(slot uint32) {

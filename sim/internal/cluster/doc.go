@@ -49,6 +49,7 @@
 //	partition.go                   cutting and restoring links
 //	powerloss.go, diskfault.go     power losses, and disk faults such as failed syncs
 //	misread.go                     reads that return wrong data once, and writes that are cut short
+//	ioerror.go                     disk operations that fail once
 //	corruption.go, repair.go       corruption of stored data, also in the logs of several nodes at once
 //	divergence.go                  a node that applies an update differently from the others
 //	hostile.go                     forged messages from a former member

@@ -19,6 +19,8 @@ import (
 type lostSite struct {
 	name   string // empty if no datacentre is lost
 	waived bool   // the cluster has agreed to stop waiting for this datacentre
+	// mistake is true if the operator has yet to restore the datacentre by mistake, and must then waive it again.
+	mistake bool
 }
 
 // loseSite may permanently isolate one datacentre, provided that the remaining nodes form a
@@ -39,6 +41,7 @@ func (w *World) loseSite() {
 		return
 	}
 	w.lostSite = lostSite{name: w.Opts.Datacentre(core.Seat(c - 1))}
+	w.lostSite.mistake = w.Choose(choice.Identity{N: w.siteLossDraws}, choice.DecideMistake, choice.Odds{PPM: 500_000, Outcomes: 1}) != 0
 	w.TraceCluster(trace.Fault, -1, "%s is permanently lost", w.lostSite.name)
 	w.Counts[config.FaultLoseSite]++
 	for _, n := range w.Nodes {
@@ -48,14 +51,18 @@ func (w *World) loseSite() {
 }
 
 // waiveLostSite asks the master to stop waiting for the lost datacentre. Once the master confirms, all
-// remaining nodes are restarted. The request is repeated only if a new master recovers an older,
-// unfinished request to wait for the datacentre again.
+// remaining nodes are restarted. The request is repeated only after a request to wait for the datacentre again,
+// which is a mistake of the operator, or an older request that a new master has recovered.
 func (w *World) waiveLostSite() {
 	if w.lostSite.name == "" {
 		return
 	}
 	for _, n := range w.RequiredNodes() {
-		if n.Leads() && (!w.lostSite.waived || n.isRestoring(w.lostSite.name)) {
+		if n.Leads() && w.lostSite.waived && w.lostSite.mistake {
+			w.lostSite.mistake = false
+			w.SendAdmin(n, Waive(w.lostSite.name, false), nil)
+			w.Live.SiteWaived()
+		} else if n.Leads() && (!w.lostSite.waived || n.isRestoring(w.lostSite.name)) {
 			w.SendAdmin(n, Waive(w.lostSite.name, true), func(r *Request) { w.onWaived(r.Outcome == Success) })
 		}
 	}

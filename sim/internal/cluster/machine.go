@@ -6,6 +6,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
@@ -32,7 +33,11 @@ func (n *Node) openStore(d disk.Disk) (*machine, error) {
 		n.cache = tree.NewCache(int64(n.W.Opts.Pages))
 	}
 	opts := StoreOptions(&n.W.Opts, d, n.cache)
-	opts.MemtablesPerPoint = 1 + uint64(n.Seat)%3 // vary the memory limit between nodes
+	opts.MemtablesPerPoint = 1 + uint64(n.Seat)%3         // vary the memory limit between nodes
+	opts.SkipsBeforeCaching = [...]int{1, 1, 4}[n.Seat%3] // few runs have enough deleted keys for the default
+	if limit := n.W.Opts.ValueLimit; limit > 0 && n.Seat%2 == 0 {
+		opts.Limits = command.Limits{ValueBytes: limit, UpdateBytes: command.MaxUpdateBytes}
+	}
 	if change := n.W.Script.Store; change != nil {
 		change(&opts)
 	}
@@ -50,7 +55,6 @@ func StoreOptions(o *config.Options, d disk.Disk, cache *tree.Cache) kvstore.Opt
 	store := kvstore.Options{Disk: d, Path: StorePath, Cache: cache,
 		CheckpointEntries: uint64(o.FreezeEntries), CheckpointBytes: uint64(o.FreezeBytes),
 		VacuumPages: o.Vacuum, SlicePages: o.Slice, Functions: config.Functions()}
-	store.SkipsBeforeCaching = 1 // few runs have enough deleted keys for the default
 	store.Revisions.Age = o.CompactionAge()
 	store.Revisions.Bytes = int64(o.HistoryBytes)
 	return store

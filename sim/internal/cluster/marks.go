@@ -89,6 +89,16 @@ const (
 	MarkNewArchiveTimeline
 	MarkArchivedFromPeer
 	MarkRestored
+	MarkErrNotMaster
+	MarkErrNoMaster
+	MarkErrBusy
+	MarkErrRemoved
+	MarkErrDiskFull
+	MarkErrNoView
+	MarkErrReadOnly
+	MarkErrBehind
+	MarkErrCancelled
+	MarkErrRejected
 	markEnd
 )
 
@@ -182,6 +192,16 @@ var markTable = [markEnd]markInfo{
 	MarkNewArchiveTimeline: {"archive-history", "a master started another history in the archive", 0},
 	MarkArchivedFromPeer:   {"archived-from-peer", "a peer sent entries that the master's log lacked for the archive", 0},
 	MarkRestored:           {"restored", "an advertised point was restored from the archive", 0},
+	MarkErrNotMaster:       {"err-not-master", "an update was refused because its node is not the master", 0},
+	MarkErrNoMaster:        {"err-no-master", "an update was refused because no master was elected in time", 0},
+	MarkErrBusy:            {"err-busy", "an update was refused because too many requests were waiting", 0},
+	MarkErrRemoved:         {"err-removed", "an update was refused because its node was removed", 0},
+	MarkErrDiskFull:        {"err-disk-full", "an update was refused because a disk is nearly full", 0},
+	MarkErrNoView:          {"err-no-view", "an update was refused because its node has no valid state", 0},
+	MarkErrReadOnly:        {"err-read-only", "an update was refused because its node is read-only", 0},
+	MarkErrBehind:          {"err-behind", "an update was refused because its node is far behind", 0},
+	MarkErrCancelled:       {"err-cancelled", "an update was refused because its client has cancelled it", 0},
+	MarkErrRejected:        {"err-rejected", "an update was refused because only the master found it invalid", 0},
 	MarkQuietPeriod:        {"truce", "a cluster recovered in a quiet period and fault injection resumed", 741},
 }
 

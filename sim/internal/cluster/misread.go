@@ -38,8 +38,9 @@ func MisreadWords(*config.Options, choice.Identity) (words []string) {
 // 1.
 var MisreadAt = [...]int{1, 2, 3, 5, 8, 13, 21, 34}
 
-// misread may make one of the node's upcoming reads return wrong data.
+// misread may make one of the node's upcoming reads return wrong data, or any of its disk operations fail.
 func (n *Node) misread(id choice.Identity) {
+	n.armIOError(id)
 	w := n.W
 	if w.Healed {
 		return
@@ -68,6 +69,7 @@ func (n *Node) endMisread() {
 		n.MayStop = true
 	}
 	n.Disk.Misread(0, 1)
+	n.ioErrorIn = 0
 }
 
 // CutWrites lists how many bytes of a write may take effect when the process is killed during that

@@ -35,7 +35,6 @@ func New(seed uint64, opts config.Options, d choice.Decider, faults *Faults) *Wo
 	for _, n := range w.Nodes {
 		n.Truth = w.Truth
 	}
-	w.Truth.Proposals.OnNew = w.Coverage.Proposed
 	w.Truth.Log.Changed = w.votersChanged(w.Truth)
 	return w
 }

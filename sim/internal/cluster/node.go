@@ -298,7 +298,6 @@ func (n *Node) Resume() {
 	}
 	n.ResumedAt = n.W.Now
 	n.ResumeClock()
-	n.W.Checks.Resumed(n)
 	n.W.Coverage.resumed(n)
 	held := n.held
 	n.held = nil
@@ -380,6 +379,9 @@ func (n *Node) emit(out *replica.Output) bool {
 	for i := range out.Send {
 		n.noteBranchOfSent(&out.Send[i])
 		w.Coverage.sent(&out.Send[i])
+		if m, ok := out.Send[i].Msg.(*core.Accept); ok {
+			n.Truth.Log.NoteProposals(m)
+		}
 		w.Checks.Sent(n, &out.Send[i])
 		w.Nemesis.ObserveSend(n, out.Send[i].Msg)
 		if w.Director != nil {

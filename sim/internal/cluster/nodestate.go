@@ -3,6 +3,7 @@ package cluster
 import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 )
 
 // processState is the part of Node that describes its latest process.
@@ -86,6 +87,9 @@ type diskFaultState struct {
 	lostWrite       *Corruption // location of a write that a sync silently lost, or nil
 	Exemption       exemption   // reason why the node need not converge
 	LateSyncError   bool        // a sync may have falsely succeeded since the log was opened
+
+	ioErrorIn    int             // position of the operation that will fail among the upcoming ones, or 0
+	ioErrorCause choice.Identity // decision that has set ioErrorIn
 }
 
 // divergenceState is the part of Node that tracks injected state divergence (see divergence.go).

@@ -29,8 +29,6 @@ type ProcessObserver interface {
 	// Started is called when a process has recovered its state from disk, before its first event loop
 	// iteration.
 	Started(n *Node)
-	// Resumed is called when a paused process continues.
-	Resumed(n *Node)
 	// ClockResumed is called when a clock that has stood still since n.ClockStoppedAt runs again.
 	ClockResumed(n *Node)
 	// Reopening is called when a replica asks to be closed and opened again.
@@ -78,8 +76,6 @@ type StorageObserver interface {
 	JobCompleted(n *Node, r *RunningJob)
 	// SyncingDir is called just before a node syncs a directory.
 	SyncingDir(n *Node)
-	// RemovingSegment is called just before a node removes the last file of a log segment.
-	RemovingSegment(n *Node, segment uint64)
 	// Applied is called after a store has applied instance i. dirty is true if the store has changes
 	// for which no checkpoint is scheduled yet.
 	Applied(n *Node, i core.Instance, v core.Value, chain [32]byte, dirty bool)
@@ -133,6 +129,8 @@ type DestinationObserver interface {
 	ObjectCreated(writer *Truth, name string, data []byte)
 	// ObjectDeleted is called when a deletion takes effect, even if the object did not exist.
 	ObjectDeleted(name string)
+	// ObjectDamaged is called when a fault has changed an object to data, or has deleted it if data is nil.
+	ObjectDamaged(name string, data []byte)
 	// BackedUp is called when n reports a full backup that was requested after the given instance had
 	// been acknowledged.
 	BackedUp(n *Node, acknowledged core.Instance)

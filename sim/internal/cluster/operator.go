@@ -101,7 +101,7 @@ func (m *Nemesis) drawAdminOp(slot uint32) {
 	case adminRestore:
 		w.SendAdmin(master, Waive(w.Opts.Datacentre(drawn.Seat), false), nil)
 	case adminCollapse:
-		w.SendAdmin(drawn, Collapse(1+int(slot)%3), nil).Collapses = true
+		w.SendAdmin(drawn, Collapse(1+int(slot)%3), nil)
 	case adminCheckpoint:
 		w.SendAdmin(drawn, CheckpointNow, nil)
 	case adminShrink:

@@ -203,7 +203,7 @@ func (p *Conn) end(o outcome) {
 func (p *Conn) conclude(r *Request) {
 	c := p.Client
 	r.ended = true
-	if r.Outcome == NothingHappened && !r.versionRefused {
+	if r.Outcome == NothingHappened && !r.finalRefusal {
 		c.retry = append(c.retry, r.Op)
 		return
 	}

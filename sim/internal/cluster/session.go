@@ -154,11 +154,11 @@ func (p *Conn) settle(r *Request, o outcome) {
 }
 
 // closesConn reports whether the response to r closes the connection. That is the case when a user
-// function fails or the request is rejected. Rejections caused by a full disk or an old binary are
+// function fails or the request is rejected. Rejections caused by a full disk, a limit or an old binary are
 // exceptions, because other updates can still succeed.
 func (r *Request) closesConn() bool {
 	return r.Outcome == Success && r.result.Code.Closes() ||
-		r.Outcome == NothingHappened && r.Refused != replica.ErrDiskFull.Error() && !r.versionRefused
+		r.Outcome == NothingHappened && r.Refused != replica.ErrDiskFull.Error() && !r.finalRefusal
 }
 
 // sendResponses sends the responses that are ready, in request order.

@@ -49,12 +49,18 @@ func (n *Node) Scan() (found *oracle.Violation) {
 
 // Open implements disk.Disk.
 func (t *tap) Open(path string) (disk.File, error) {
+	if err := t.n.failOp("open", true); err != nil {
+		return nil, err
+	}
 	f, err := t.Mem.Open(path)
 	return t.wrap(f, path), err
 }
 
 // Create implements disk.Disk.
 func (t *tap) Create(path string) (disk.File, error) {
+	if err := t.n.failOp("create", false); err != nil {
+		return nil, err
+	}
 	f, err := t.Mem.Create(path)
 	delete(t.written, path)
 	if segment, _, ok := SegmentOf(path); ok {
@@ -66,6 +72,9 @@ func (t *tap) Create(path string) (disk.File, error) {
 // Rename implements disk.Disk. When a segment is replaced by its compressed form, batches that were
 // corrupt remain marked as lost.
 func (t *tap) Rename(oldPath, newPath string) error {
+	if err := t.n.failOp("rename", false); err != nil {
+		return err
+	}
 	if segment, tlx, ok := SegmentOf(newPath); ok && tlx {
 		if s := t.n.Ledger.Extents[segment]; s != nil {
 			for k := range s.List {
@@ -79,21 +88,6 @@ func (t *tap) Rename(oldPath, newPath string) error {
 	}
 	t.n.maybeCrashAfterRename()
 	return nil
-}
-
-// Remove implements disk.Disk. A segment counts as removed once neither its plain nor its
-// compressed file remains.
-func (t *tap) Remove(path string) error {
-	if segment, tlx, ok := SegmentOf(path); ok && t.n.hasFile(path) {
-		other := compressedPath(segment)
-		if tlx {
-			other = SegmentPath(segment)
-		}
-		if !t.n.hasFile(other) {
-			t.n.W.Checks.RemovingSegment(t.n, segment)
-		}
-	}
-	return t.Mem.Remove(path)
 }
 
 // SyncDir implements disk.Disk.

@@ -115,8 +115,6 @@ type Truth struct {
 	origin
 	Log          *oracle.ChosenLog
 	Sends        *oracle.DurableBeforeSend
-	Proposals    *oracle.Proposals
-	Ballots      *oracle.Ballots
 	Commits      *oracle.Commits
 	Applies      *oracle.Applies
 	Members      oracle.Members
@@ -139,7 +137,6 @@ type Truth struct {
 	Orders      oracle.ConnectionOrder
 	Steps       *oracle.Steps // common to the branches of one cluster
 
-	branchInSteps int // number of this branch in Steps
 }
 
 // NewTruth returns the ground truth for a cluster with empty disks.
@@ -169,7 +166,5 @@ func (t *Truth) setChosenLog(g *oracle.ChosenLog, opts *config.Options) {
 // forgetBallots resets the checks that record the messages of each ballot.
 func (t *Truth) forgetBallots(ledgers []*oracle.Ledger) {
 	t.Sends = oracle.NewDurableBeforeSend(ledgers, t.Log).KeepRequests(t.Sends)
-	t.Proposals = oracle.NewProposals(ledgers, t.Log)
-	t.Ballots = oracle.NewBallots()
 	t.HandOvers = oracle.NewHandOvers()
 }

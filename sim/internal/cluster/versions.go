@@ -100,6 +100,7 @@ func (f *binaryState) stoppedForMissingFunction(err error) bool {
 
 // submit passes an update to the replica.
 func (n *Node) submit(r *Request) {
+	r.exceedsLimit = n.W.Opts.ValueLimit > 0 && len(r.Encoded) > n.W.Opts.ValueLimit
 	req := replica.Request{Update: r.Encoded, Err: n.Replica.Validate(r.Encoded), Tag: r,
 		NeedsVersion: command.NeedsVersion(r.Op.Update), Functions: command.Calls(r.Op.Update), Demand: n.demandOf(r)}
 	if r.AnyNode {

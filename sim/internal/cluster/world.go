@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/model"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/internal/exception"
@@ -95,6 +96,9 @@ type Stats struct {
 	Events, Messages, Syncs, Applied, ProcessStarts, Reads, LeaseReads, Updates, Unknown, Elections uint64
 	Snapshots                                                                                       uint64 // snapshots installed
 	Discards                                                                                        uint64 // stores deleted for lack of space
+
+	// Searches counts the searches for a linearization, and Undecided those that have exceeded their limit.
+	Searches, Undecided uint64
 }
 
 // Add adds the counters of another run to s.
@@ -111,6 +115,8 @@ func (s *Stats) Add(o Stats) {
 	s.Elections += o.Elections
 	s.Snapshots += o.Snapshots
 	s.Discards += o.Discards
+	s.Searches += o.Searches
+	s.Undecided += o.Undecided
 }
 
 // maxEvents is the number of events after which a run fails the liveness check, because the cluster
@@ -120,6 +126,14 @@ const (
 	maxEvents         = 3_000_000
 	maxEventsPerLease = maxEvents / 120
 )
+
+// CountSearch counts a search for a linearization that has ended with the given verdict.
+func (s *Stats) CountSearch(v model.Verdict) {
+	s.Searches++
+	if v == model.Undecided {
+		s.Undecided++
+	}
+}
 
 // StartAll schedules the start of a process on every node.
 func (w *World) StartAll() {

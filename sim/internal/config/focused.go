@@ -296,6 +296,7 @@ var FocusedPresets = []preset{
 	{"bare clocks", focusedClocks},
 	{"bare overload", focusedOverload},
 	{"bare removals", focusedRemovals},
+	{"bare errors", focusedErrors},
 }
 
 // minimize configures a short, small run with only the given faults. Unlike simplify, it also

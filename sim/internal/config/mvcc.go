@@ -8,7 +8,7 @@ import (
 
 // CompactionAge returns the age at which a master compacts the history of the MVCC store, or 0 for the default.
 func (o *Options) CompactionAge() time.Duration {
-	return o.Lease * time.Duration(o.HistoryAge) / 10
+	return o.Tenths(o.HistoryAge)
 }
 
 // swarmMVCC draws the size of the MVCC store, the retention of its history, and sometimes a fault of the

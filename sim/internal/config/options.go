@@ -153,6 +153,12 @@ type Options struct {
 	// MaxPending limits the number of updates, and of reads, that may be queued in a process. Zero
 	// selects the defaults, which a run never reaches.
 	MaxPending int
+	// UpdateWindow is the cost in bytes of the updates that a master admits at a time, or 0 for the default.
+	UpdateWindow int
+	// Unwritten is the number of bytes that may wait for a write to the log, or 0 for the default.
+	Unwritten int
+	// ValueLimit is the length from which every second node rejects a value, or 0 for the default.
+	ValueLimit int
 	// Think names the distribution of a client's pause between operations.
 	Think string
 	// ClientLose is the probability that a client request or response is lost.
@@ -218,6 +224,9 @@ type Options struct {
 	Preferred   core.SeatSet // nodes that are preferred as master
 	Masters     core.SeatSet // nodes that may be master, or none to allow all
 	Addresses   bool         // whether nodes have addresses, which are stored in the log
+	// StableFor is the time for which a preferred node must have kept up before it takes over, in tenths of a lease
+	// period, or 0 for the default.
+	StableFor int
 	// Alpha is the number of instances that may be in flight, or 0 for the default.
 	Alpha int
 	// Delta is the number of instances after which a membership change takes effect, or 0 for the
@@ -240,6 +249,11 @@ type Options struct {
 	Segment int
 	// Retain is the number of log entries that are kept although checkpoints cover them.
 	Retain int
+	// RetainBytes is the size of the log that is kept although checkpoints cover it.
+	RetainBytes int
+	// HoldBytes is the size by which the log may exceed RetainBytes for the archive or for a stalled peer. Zero
+	// selects the default, which a run never reaches.
+	HoldBytes int
 	// Scrub is the period of the scrub in tenths of a lease period, or 0 to disable it.
 	Scrub int
 	// Hold is the time for which a node keeps log entries for a peer that is catching up, in tenths
@@ -296,13 +310,19 @@ type Options struct {
 	AdminRequests int
 
 	// Archive is the interval between full backups in tenths of a lease period, or 0 for a cluster
-	// without a backup destination. It requires WallClocks.
+	// without a backup destination. It requires WallClocks, and excludes Diverge.
 	Archive int
 	// ArchiveRetention is the retention period of the archive in tenths of a lease period.
 	ArchiveRetention int
 	// ArchiveBytes is the approximate size of a segment of the archive and of a piece of a full
 	// backup. Zero selects the defaults, which a run never reaches.
 	ArchiveBytes int
+
+	// ArchivePeriod is the time between two segments of the archive in tenths of a lease period, or 0 for 5.
+	ArchivePeriod int
+	// ArchiveTimeout is the time after which an access to the backup destination counts as hanging, in tenths of a
+	// lease period, or 0 for 20.
+	ArchiveTimeout int
 
 	// Rates holds the injection probabilities of the fault classes that have no dedicated option.
 	// See FaultClass.PPM.
@@ -534,6 +554,14 @@ var Fields = append([]field{
 	intField("archive", 0, 1<<30, func(o *Options) *int { return &o.Archive }),
 	intField("archive-retention", 0, 1<<30, func(o *Options) *int { return &o.ArchiveRetention }),
 	intField("archive-bytes", 0, 1<<30, func(o *Options) *int { return &o.ArchiveBytes }),
+	intField("archive-period", 0, 10, func(o *Options) *int { return &o.ArchivePeriod }),
+	intField("archive-timeout", 0, 100, func(o *Options) *int { return &o.ArchiveTimeout }),
+	intField("retain-bytes", 0, 1<<30, func(o *Options) *int { return &o.RetainBytes }),
+	intField("hold-bytes", 0, 1<<30, func(o *Options) *int { return &o.HoldBytes }),
+	intField("update-window", 0, 1<<30, func(o *Options) *int { return &o.UpdateWindow }),
+	intField("unwritten", 0, 1<<30, func(o *Options) *int { return &o.Unwritten }),
+	intField("value-limit", 0, 1<<20, func(o *Options) *int { return &o.ValueLimit }),
+	intField("stable-for", 0, 20, func(o *Options) *int { return &o.StableFor }),
 }, rateFields()...)
 
 // rateFields returns one option for each fault class that is configured through Options.Rates.

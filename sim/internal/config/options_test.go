@@ -42,6 +42,9 @@ func TestOptionErrors(t *testing.T) {
 func TestIncompatibleOptions(t *testing.T) {
 	for text, want := range map[string]string{
 		"rule=locality":         "needs a datacentre",
+		"archive=10":            "archive requires wall-clocks=true",
+		"clock-jump=1":          "clock-jump requires wall-clocks=true",
+		"revision-keys=1":       "revision-keys requires revisions",
 		"nodes=2,masters=n0+n4": "",
 		"witnesses=n0+n1+n2":    "no node could ever be master",
 		"uneven=true,lease=1h":  "lease period is 2h0m0s",

@@ -80,6 +80,7 @@ func (o *Options) ApplyRoles(c *core.Config) {
 	}
 	c.Masters = o.Masters
 	c.Preferred = o.Preferred
+	c.StableFor = o.Tenths(o.StableFor)
 	c.Alpha = uint32(cmp.Or(o.Alpha, core.DefaultAlpha))
 	c.Delta = uint32(o.Delta)
 }
@@ -99,9 +100,14 @@ func (o *Options) LongPeriod() time.Duration {
 	return min(13*shortest, core.MaxLease)
 }
 
-// Validate returns an error if package core would reject the configuration of any node. Options
-// that are individually valid can still conflict with each other.
+// Validate returns an error if package core would reject the configuration of any node, or if an option lacks
+// another that it requires. Options that are individually valid can still conflict with each other.
 func (o Options) Validate() error {
+	for _, r := range o.requirements() {
+		if r.violated {
+			return fmt.Errorf("sim: incompatible options: %s", r.rule)
+		}
+	}
 	o.Trim()
 	for s := range core.Seat(o.Nodes) {
 		c := core.Config{Self: s, Incarnation: core.Incarnation{1}, LeasePeriod: o.PeriodOf(s)}
@@ -113,11 +119,45 @@ func (o Options) Validate() error {
 	return nil
 }
 
-// With returns o with the given changes applied, as by [ParseOptions], and validates the result. If
-// the result is invalid, With resets the roles, datacentres, quorum rule and uneven leases in o,
-// and then applies the changes again.
+// A requirement is a rule of the manual about a combination of options.
+type requirement struct {
+	rule     string
+	violated bool
+}
+
+func (o *Options) requirements() []requirement {
+	disasters := o.Rates[FaultRollbackMost]+o.Rates[FaultLoseMost] > 0
+	return []requirement{
+		{"archive requires wall-clocks=true", o.Archive > 0 && !o.WallClocks},
+		{"archive requires astray=0", o.Archive > 0 && o.Diverge > 0},
+		{"clock-jump requires wall-clocks=true", o.Rates[FaultClockJump] > 0 && !o.WallClocks},
+		{"revision-keys requires revisions", o.MVCCKeys > 0 && o.MVCCClients == 0},
+		{"dest-damage requires rollback-most=0 and lose-most=0", o.Rates[FaultDestinationDamage] > 0 && disasters},
+	}
+}
+
+// dropDependent turns off the options whose requirements are not met.
+func (o *Options) dropDependent() {
+	if !o.WallClocks {
+		o.Archive = 0
+		o.Rates[FaultClockJump] = 0
+	}
+	if o.Archive > 0 {
+		o.Diverge = 0
+	}
+	if o.MVCCClients == 0 {
+		o.MVCCKeys = 0
+	}
+	if o.Archive == 0 || o.Rates[FaultRollbackMost]+o.Rates[FaultLoseMost] > 0 {
+		o.Rates[FaultDestinationDamage] = 0
+	}
+}
+
+// With returns o with the given changes applied, as by [ParseOptions], and validates the result. The
+// options of o that depend on a changed one are turned off. If the result is still invalid, With resets the roles,
+// datacentres, quorum rule and uneven leases in o, and then applies the changes again.
 func (o Options) With(changes string) (Options, error) {
-	changed, err := ParseOptions(o, changes)
+	changed, err := o.overridden(changes)
 	if err != nil || changed.Validate() == nil {
 		return changed, err
 	}
@@ -128,10 +168,20 @@ func (o Options) With(changes string) (Options, error) {
 	o.Datacentres = 2
 	o.Rule = core.RuleMajority.String()
 	o.UnevenLeases = false
-	if changed, err = ParseOptions(o, changes); err == nil {
+	if changed, err = o.overridden(changes); err == nil {
 		err = changed.Validate()
 	}
 	return changed, err
+}
+
+// overridden applies the changes, and turns off the other options that conflict with them.
+func (o Options) overridden(changes string) (Options, error) {
+	changed, err := ParseOptions(o, changes)
+	if err != nil {
+		return changed, err
+	}
+	changed.dropDependent()
+	return ParseOptions(changed, changes)
 }
 
 // ApplyStorage sets the fields of c that control the log, checkpoints, snapshots and queue limits.
@@ -139,7 +189,8 @@ func (o *Options) ApplyStorage(c *replica.Config) {
 	c.TLogMaxEntries = o.MaxEntries
 	c.LogCacheBytes = int64(o.Cache)
 	c.TLogMaxSize = int64(o.Segment)
-	c.Retention = tlog.Retention{Entries: uint64(o.Retain)}
+	c.Retention = tlog.Retention{Entries: uint64(o.Retain), Bytes: int64(o.RetainBytes)}
+	c.HoldBytes = int64(o.HoldBytes)
 	c.Compress = o.Compress
 	c.Reserve = int64(o.Reserve)
 	c.BatchBytes = o.Batch
@@ -147,7 +198,7 @@ func (o *Options) ApplyStorage(c *replica.Config) {
 	if o.Segment > 0 {
 		c.Preallocate = int64(o.Preallocate)
 	}
-	c.CheckpointPeriod = o.Lease * time.Duration(o.Period) / 10
+	c.CheckpointPeriod = o.Tenths(o.Period)
 	c.ChunkBytes = o.Chunk
 	c.Core.FlightBytes = o.Flight
 	c.Core.LeaseReads = o.LeaseReads
@@ -161,9 +212,11 @@ func (o *Options) ApplyStorage(c *replica.Config) {
 		c.Limits = replica.Limits{Updates: o.MaxPending, Reads: o.MaxPending, Bytes: maxPendingBytes, Log: 10 * maxPendingBytes,
 			Window: maxPendingBytes / 8}
 	}
+	c.Limits.Window = cmp.Or(o.UpdateWindow, c.Limits.Window)
+	c.Limits.Log = cmp.Or(o.Unwritten, c.Limits.Log)
 	c.MinSkippedBytes = int64(o.Skip)
-	c.ScrubPeriod = o.Lease * time.Duration(o.Scrub) / 10
-	c.FeedHold = o.Lease * time.Duration(o.Hold) / 10
+	c.ScrubPeriod = o.Tenths(o.Scrub)
+	c.FeedHold = o.Tenths(o.Hold)
 }
 
 // maxPendingBytes is the limit on queued bytes when Options.MaxPending is set. It is enough for the

@@ -163,4 +163,10 @@ func focusedClocks(o *Options, s *choice.Stream) {
 	o.Delay = choice.Pick(s, "local", "lan", "late")
 	o.StaleResponse = choice.Pick(s, 0, 400_000)
 	o.LeaseHolders = choice.Pick(s, 0, 0, 2)
+	if s.Below(3) == 0 { // the pauses must be longer than the TTL of a client's lease
+		o.Lease = 2 * time.Second
+		o.Leases = 20
+		o.Ops = 2
+		o.LeaseHolders = 2
+	}
 }

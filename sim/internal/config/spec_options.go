@@ -30,6 +30,9 @@ func SpecOptions(seed uint64) Options {
 	o.Rates[FaultLeasePeriod] = 0
 	o.Rates[FaultRollbackMost] = 0
 	o.Rates[FaultLoseMost] = 0
+	o.Rates[FaultIOError] = 0
+	o.MVCCClients = 0
+	o.LockContenders = 0
 	o.Drift = false
 	o.ClockError = min(o.ClockError, 19_000)
 	o.LeaseReads = true // the specification has no confirmed reads
@@ -51,6 +54,7 @@ func SpecOptions(seed uint64) Options {
 	o.LeaseHolders = 0
 	o.DiskTimeout = 0
 	specPresets[s.Below(len(specPresets))](&o, s)
+	o.dropDependent()
 	return o
 }
 

@@ -87,6 +87,8 @@ func Swarm(seed uint64) Options {
 		o.swarmClocks(choice.NamedStream(seed, "options/clocks"))
 		o.swarmDependentFaults(seed)
 	}
+	o.swarmMixture(seed)
+	o.dropDependent()
 	return o
 }
 

@@ -16,25 +16,19 @@ var (
 		Period: "A run with the option drift and with lease reads or old binaries. No seed selects such a run.",
 		Reason: "Lease reads rely on the bound on clock drift.",
 	})
-	ClockDrift = define(Exception{
-		Name:   "clock-drift",
-		Checks: []string{"client-leases", "log-time", "mvcc-responses"},
-		Rule:   "Client leases last for their TTL, timestamps are accurate, and history is kept for its age.",
-		Period: "A run with the option drift.",
-		Reason: "The master measures these durations with its own clock.",
-	})
 	WrongClocks = define(Exception{
 		Name:   "wrong-clocks",
 		Checks: []string{"log-time"},
 		Rule:   "A timestamp is near the true time. It must still lie within the errors that the clocks have had.",
-		Period: "The rest of the run, once all clocks are wrong or a node has had no way to detect the wrong one. " +
-			"That includes a single voter whose monotonic clock has stood still.",
-		Reason: "A single voter has no other clock to compare with, and two clocks without a log have no majority.",
+		Period: "A run with the option drift. Otherwise the rest of the run, once all clocks are wrong or a node has had " +
+			"no other clock to compare with.",
+		Reason: "Only a majority of correct clocks, or the time of the log, can reveal a wrong clock.",
 	})
 )
 
 // Exceptions for a disk that has lost durable data. A disk is corrupt from the injection of the fault until
-// it passes all checks for an intact disk again (see sim/internal/check/repaired.go).
+// it passes all checks for an intact disk again (see sim/internal/check/repaired.go). A read that fails once is such
+// a fault, because a node cannot tell it from an unreadable sector.
 var (
 	LostRecords = define(Exception{
 		Name:   "lost-records",
@@ -49,13 +43,6 @@ var (
 		Rule:   "An acknowledged instance above the commit index of the message is durable in the log.",
 		Period: "Instances that both checkpoints covered when a corrupt log started a new segment.",
 		Reason: "The rewrite of the log omits these entries even if they were still queued. They are durable in the store.",
-	})
-	LostVotes = define(Exception{
-		Name:   "lost-votes",
-		Checks: []string{"proposal-from-quorum"},
-		Rule:   "A master knows the votes of a majority. It must still know those of a set that meets every majority.",
-		Period: "Proposals whose quorum of promises includes a disk that has been corrupt.",
-		Reason: "Such a voter can report only that it has lost its vote (see tla/TLogRepair.tla).",
 	})
 	LossyRestart = define(Exception{
 		Name:   "lossy-restart",
@@ -91,14 +78,14 @@ var (
 	})
 	FailedRead = define(Exception{
 		Name:   "failed-read",
-		Checks: []string{"same-state", "linearizable"},
+		Checks: []string{"same-state", "linearizable", "mvcc-responses", "mvcc-events", "lock-service"},
 		Rule:   "The store can be read. A read that succeeds must still be correct.",
 		Period: "While the disk is corrupt, unless an intact copy on the same disk covers the loss.",
-		Reason: "A corrupt page causes an error. For that reason, the MVCC clients avoid such a node.",
+		Reason: "A corrupt page causes an error.",
 	})
 	NeedsRepair = define(Exception{
 		Name:   "needs-repair",
-		Checks: []string{"liveness"},
+		Checks: []string{"liveness", "bounded-resources"},
 		Rule:   "Every node catches up, and then starts no elections. A node that lags must still report why.",
 		Period: "A node that has lost more than log records, unless it is running and scrubs its disk.",
 		Reason: "The node may refuse to start, or stop again at each start, until an operator repairs it.",
@@ -114,26 +101,27 @@ var (
 		Name:   "archive-gap",
 		Checks: []string{"archive-continues"},
 		Rule:   "A voter keeps the entries that the archive still needs.",
-		Period: "A voter whose disk has been corrupt, replaced or full.",
+		Period: "A voter whose disk has been corrupt, replaced or full, and a run with the option hold-bytes.",
 		Reason: "The entries were lost, or the node has removed them to free space.",
 	})
 )
 
 // Exceptions for disk errors.
 var (
+	DamagedArchive = define(Exception{
+		Name:   "damaged-archive",
+		Checks: []string{"archive-restores", "archive-continues"},
+		Rule: "The archive reports no damage, has no gap, and restores every advertised point. A restore that " +
+			"succeeds must still be correct.",
+		Period: "Once an object was damaged. For a restore, only the points before the next verified backup.",
+		Reason: "Damage to an object is noticed only when that object is read.",
+	})
 	DiskError = define(Exception{
 		Name:   "disk-error",
 		Checks: []string{"liveness"},
 		Rule:   "A process does not exit by itself, and closes its files without an error.",
-		Period: "A process that is affected by a failed sync or a wrong read, or that starts or stops on a full disk.",
+		Period: "A process that is affected by a failed disk operation or a wrong read, or that starts or stops on a full disk.",
 		Reason: "After a failed sync, only a restart can establish which data is durable.",
-	})
-	EarlyRemoval = define(Exception{
-		Name:   "early-removal",
-		Checks: []string{"bounded-resources"},
-		Rule:   "A node keeps the log segment from which a peer is catching up.",
-		Period: "While the disk is full or corrupt, and for the segments that the rewrite of a corrupt log has replaced.",
-		Reason: "Freeing space and replacing a corrupt segment take priority, and the peer can use a snapshot.",
 	})
 	EarlyCompaction = define(Exception{
 		Name:   "early-compaction",
@@ -159,8 +147,8 @@ var (
 		Name:   "diverged-state",
 		Checks: []string{"same-state", "commit-is-chosen", "linearizable"},
 		Rule:   "A node's state, digests and responses follow from the chosen values.",
-		Period: "While the store has diverged, and for the requests that were sent before it was replaced.",
-		Reason: "The fault has changed the state. Clients ignore its responses, and watchers avoid the node.",
+		Period: "While the store has diverged. For responses, only requests that arrived before the node's verdict.",
+		Reason: "The fault has changed the state, which a node cannot know until it has compared digests.",
 	})
 	DivergedMajority = define(Exception{
 		Name:   "diverged-majority",
@@ -183,17 +171,10 @@ var (
 var (
 	RolledBackMajority = define(Exception{
 		Name:   "rolled-back-majority",
-		Checks: []string{"agreement", "spec-step"},
-		Rule:   "One value is chosen per instance, a voter's state never shrinks, and the invariants of the proof hold.",
-		Period: "Instances in which one of the two values predates the rollback. For spec-step, the rest of the run.",
+		Checks: []string{"agreement", "one-configuration", "spec-step"},
+		Rule:   "One value is chosen per instance, a ballot belongs to one epoch, and every step follows the specification.",
+		Period: "Values and ballots that predate the rollback. For spec-step, the rest of the run.",
 		Reason: "The majority has forgotten its votes. A second value starts a branch, which is checked separately.",
-	})
-	ReusedBallot = define(Exception{
-		Name:   "reused-ballot",
-		Checks: []string{"one-value-per-ballot", "one-configuration", "spec-step"},
-		Rule:   "A ballot is elected once, belongs to one epoch, and proposes one value per instance.",
-		Period: "Ballots that were in use before the rollback.",
-		Reason: "The owner has forgotten the ballot, while other nodes still have its entries.",
 	})
 )
 

@@ -8,6 +8,7 @@
 //   - Watchers watch a random node, stall occasionally, and resume on other nodes.
 //   - Readers perform linearizable reads on random nodes.
 //   - Pollers read events and keys like the clients of the native port, or with a small budget.
+//   - Register clients read and write a few keys, whose history Porcupine checks.
 //   - Holders send keep-alives for a lease to random nodes, and eventually abandon the lease.
 //   - Tenants use each other's keys and leases as different users. They replace the other types
 //     in a run with users.
@@ -22,6 +23,7 @@
 //	group.go      the set of clients and their common code
 //	writer.go     updates and queries
 //	reader.go     linearizable reads and polls
+//	register.go   the search for a linearization
 //	holder.go     leases and keep-alives
 //	tenant.go     the owners of leases
 //	locker.go     the distributed lock

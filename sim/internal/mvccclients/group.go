@@ -2,6 +2,7 @@ package mvccclients
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -14,6 +15,7 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 	"github.com/openvstorage/arakoon-go/sim/internal/workload"
@@ -25,16 +27,17 @@ import (
 type Group struct {
 	Counts Counts
 
-	w        *cluster.World
-	truth    *cluster.Truth
-	checker  *oracle.MVCC
-	tokens   oracle.FencingTokens
-	ages     oracle.HistoryAges
-	clients  []*client
-	indexes  map[process]*mvcc.Index // only used for lookups
-	settled  map[settledWrite]bool   // only used for lookups
-	enabled  bool                    // whether a client has successfully enabled the MVCC store
-	observed core.Instance           // chosen prefix at the last call to observe
+	w         *cluster.World
+	truth     *cluster.Truth
+	checker   *oracle.MVCC
+	tokens    oracle.FencingTokens
+	ages      oracle.HistoryAges
+	clients   []*client
+	registers []registerOp            // history of the register clients
+	indexes   map[process]*mvcc.Index // only used for lookups
+	settled   map[settledWrite]bool   // only used for lookups
+	enabled   bool                    // whether a client has successfully enabled the MVCC store
+	observed  core.Instance           // chosen prefix at the last call to observe
 }
 
 // Counts holds the number of operations and events that the clients have checked.
@@ -78,6 +81,10 @@ func New(w *cluster.World, t *cluster.Truth) *Group {
 		reader.act = reader.readLinearizable
 		poller := c.add("poller", k)
 		poller.act = poller.poll
+		for j := range 2 {
+			register := c.add("register client", 2*k+j)
+			register.act = register.useRegister
+		}
 	}
 	if w.Opts.MVCCKeys > 0 && w.Opts.MVCCClients > 0 && w.Opts.Users == 0 {
 		filler := c.add("filler", 0)
@@ -133,10 +140,9 @@ func (c *Group) observe() {
 		age = 0
 	}
 	c.ages.Exceptions = w.Exceptions
-	c.ages.Drifting = w.Opts.Drift
 	c.ages.WasFull = w.Counts[config.FaultFullDisk] > 0
 	revision := c.checker.Newest().Revision()
-	w.Report(c.ages.Observe(w.Now, revision, c.checker.CompactedByMaster, age))
+	w.Report(c.ages.Observe(w.Now, revision, c.checker.CompactedByMaster, w.Opts.OnFastestClock(age)))
 }
 
 // sleep schedules the client's next step after n/64 lease periods.
@@ -215,7 +221,21 @@ func (c *client) read(p process, reader func(r mvcc.Reader, at core.Instance)) b
 // available reports whether process p is running and has a state that clients may read.
 func (c *client) available(p process) bool {
 	n := p.node
-	return n.Truth == c.truth && n.Up && n.Life == p.life && n.Replica != nil && !n.Diverged && n.Exemption == cluster.NotExempt && n.PausedUntil <= c.w.Now && !c.w.Opts.Witnesses.Has(n.Seat)
+	return n.Truth == c.truth && n.Up && n.Life == p.life && n.Replica != nil && !n.Diverged &&
+		n.PausedUntil <= c.w.Now && !c.w.Opts.Witnesses.Has(n.Seat)
+}
+
+// excuses reports whether err is a failed read that the corruption of the node's disk explains.
+func (c *client) excuses(n *cluster.Node, err error) bool {
+	return errors.Is(err, mvcc.ErrUnreadable) && c.w.Exceptions.Waive(exception.FailedRead, n.LacksData())
+}
+
+// checkQuery checks the result of a query on the state of n after instance at.
+func (c *client) checkQuery(n *cluster.Node, at core.Instance, query mvcc.Request, result mvcc.Result) {
+	c.Counts.Queries++
+	if !c.excuses(n, result.Refusal) {
+		c.report(n, c.checker.CheckQuery(at, query, result))
+	}
 }
 
 func (c *client) anyProcess() process {

@@ -3,11 +3,13 @@ package mvccclients
 import (
 	"time"
 
+	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc/lessor"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
-	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
+	"github.com/openvstorage/arakoon-go/sim/internal/workload"
 )
 
 // leasesPerHolder is the size of each holder's range of lease IDs. The ranges lie above those of
@@ -36,6 +38,8 @@ func (h *holder) step() {
 		h.grant()
 	case h.w.Opts.LongTTL > 0 && h.Below(4) == 0:
 		h.askRemaining()
+	case h.w.Opts.Greedy == 0 && h.lease%4 == 0:
+		h.regrant()
 	default:
 		h.keepAlive()
 	}
@@ -52,7 +56,7 @@ func (h *holder) grant() {
 	}
 	h.ttl = time.Duration(seconds) * time.Second
 	sent := h.w.Now
-	h.truth.ClientLeases.Requested(h.lease, h.ttl)
+	h.truth.ClientLeases.Requested(h.lease, h.ttl, h.w.Opts.OnFastestClock(h.ttl))
 	h.update(mvcc.Grant{ID: h.lease, TTL: seconds}, func(r mvcc.Result) {
 		h.granted = r.Refusal == 0
 		if h.granted {
@@ -73,6 +77,32 @@ func (h *holder) revoke() {
 	h.update(mvcc.Revoke{ID: h.lease}, func(mvcc.Result) {
 		h.truth.ClientLeases.Revoked(h.lease, h.w.Now)
 		h.keepAlive()
+	})
+}
+
+// regrant revokes the lease and grants its ID again with another TTL, usually in the same batch. The holder then
+// abandons the new lease, which must last for its own TTL and then expire.
+func (h *holder) regrant() {
+	h.granted = false
+	h.safeUntil = 0
+	h.truth.ClientLeases.Revoking(h.lease)
+	n := h.anyProcess().node
+	send := func(request mvcc.Request, done func(*cluster.Request)) *cluster.Request {
+		u := oracle.WrapMVCC(request)
+		r := &cluster.Request{Op: workload.Operation{Update: u}, Encoded: command.Encode(u)}
+		h.sendTo(n, r, done)
+		return r
+	}
+	revoke := send(mvcc.Revoke{ID: h.lease}, func(*cluster.Request) {})
+	send(mvcc.Grant{ID: h.lease, TTL: int64(mvcc.MinTTL + h.Below(3))}, func(r *cluster.Request) {
+		granted, _ := kvstore.MVCCResultOf(r.Applied) // the result of a failure has no leases
+		current := h.checker.Newest().Snapshot().Apply(mvcc.GetLease{ID: h.lease}).Leases
+		if revoke.Outcome == cluster.Success && len(current) > 0 && len(granted.Leases) > 0 {
+			h.ttl = time.Duration(current[0].TTL) * time.Second
+			h.truth.ClientLeases.Requested(h.lease, h.ttl, h.w.Opts.OnFastestClock(h.ttl))
+			h.observeLeases()
+			h.acknowledged(r.Sent, true)
+		}
 	})
 }
 
@@ -109,15 +139,15 @@ func (h *holder) askRemaining() {
 			promised -= time.Second
 		}
 		if !status.Found || promised > 0 {
-			v := h.truth.ClientLeases.Acknowledged(h.lease, r.Sent-int64(h.ttl-promised), status.Found)
-			h.w.ReportUnless(v, exception.ClockDrift, h.w.Opts.Drift)
+			renewed := r.Sent - int64(h.w.Opts.OnFastestClock(h.ttl-promised))
+			h.w.Report(h.truth.ClientLeases.Acknowledged(h.lease, renewed, status.Found))
 		}
 	})
 }
 
 // acknowledged checks the response to a grant or a keep-alive, and schedules the next keep-alive.
 func (h *holder) acknowledged(sent int64, found bool) {
-	h.w.ReportUnless(h.truth.ClientLeases.Acknowledged(h.lease, sent, found), exception.ClockDrift, h.w.Opts.Drift)
+	h.w.Report(h.truth.ClientLeases.Acknowledged(h.lease, sent, found))
 	percent := [...]int64{0, 10, 33, 33, 60, 95, 101, 103}[h.Below(8)]
 	if h.w.Opts.Greedy > 0 {
 		percent /= 5
@@ -128,7 +158,7 @@ func (h *holder) acknowledged(sent int64, found bool) {
 // observeLeases passes the leases that exist in the model to the client-leases check.
 func (c *Group) observeLeases() {
 	ended, v := c.truth.ClientLeases.Observe(c.w.Now, c.checker.Newest().Snapshot().Apply(mvcc.ListLeases{}).Leases)
-	c.w.ReportUnless(v, exception.ClockDrift, c.w.Opts.Drift)
+	c.w.Report(v)
 	if ended > 0 {
 		c.w.Coverage.Hit(cluster.MarkLeaseExpired)
 	}

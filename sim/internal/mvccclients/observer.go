@@ -33,6 +33,9 @@ func (o *observer) catchUp(r mvcc.Reader, at core.Instance) {
 	model := o.checker.After(at)
 	for more := true; more; {
 		next, seen, err := o.state.Next(r, &budget{left: math.MaxInt64})
+		if o.excuses(n, err) {
+			return
+		}
 		if err != nil {
 			o.report(n, oracle.Violated("lock-service", "an observer cannot read the queue: %v", err))
 			return

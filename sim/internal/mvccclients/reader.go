@@ -23,7 +23,7 @@ func (c *client) readLinearizable() {
 		if r.AtFollower {
 			c.Counts.FollowerReads++
 		}
-		c.report(n, c.checker.CheckQuery(at, query, mvcc.Query(space, query, maxResponseBytes)))
+		c.checkQuery(n, at, query, mvcc.Query(space, query, maxResponseBytes))
 	}
 	c.send(r, func(*cluster.Request) {})
 }
@@ -42,7 +42,7 @@ func (c *client) poll() {
 		meter := &budget{left: 1 << c.Below(14)}
 		result := mvcc.QueryMetered(r, query, maxResponseBytes, meter)
 		if meter.left >= 0 || result.Refusal != mvcc.ErrTooMuchWork {
-			c.report(p.node, c.checker.CheckQuery(at, query, result))
+			c.checkQuery(p.node, at, query, result)
 		}
 	})
 }
@@ -60,7 +60,15 @@ func (c *client) queryAs(p process, user string, query mvcc.Request) {
 	defer view.Release()
 	op := workload.Operation{Query: command.MVCCQuery{Request: mvcc.Encode(query)}}.As(user)
 	c.Counts.Queries++
-	c.report(p.node, c.checker.CheckQueryAs(view.Applied(), user, query, view.Query(op.Query)))
+	if result := view.Query(op.Query); !c.excusesResult(p.node, result) {
+		c.report(p.node, c.checker.CheckQueryAs(view.Applied(), user, query, result))
+	}
+}
+
+// excusesResult is like excuses for the response to a command.MVCCQuery.
+func (c *client) excusesResult(n *cluster.Node, response command.QueryResult) bool {
+	result, _ := mvcc.DecodeResult(response.Value) // a malformed result has no refusal
+	return n.ExcusesFailedRead(response.Code) || c.excuses(n, result.Refusal)
 }
 
 // budget is an mvcc.Meter that stops a query once its work and memory exceed a limit.

@@ -58,9 +58,10 @@ func (c *client) inspect(user string, id int64) {
 		view := p.node.Machine.Newest()
 		defer view.Release()
 		_, err := view.LeaseQuery(user, id, true)
-		c.Counts.Queries++
-		c.report(p.node, c.checker.CheckKeepAlive(at, user, id, err == nil))
-		c.report(p.node, c.checker.CheckQuery(at, mvcc.ListLeases{}, mvcc.Query(r, mvcc.ListLeases{}, maxResponseBytes)))
+		if !c.excuses(p.node, err) {
+			c.report(p.node, c.checker.CheckKeepAlive(at, user, id, err == nil))
+		}
+		c.checkQuery(p.node, at, mvcc.ListLeases{}, mvcc.Query(r, mvcc.ListLeases{}, maxResponseBytes))
 		c.queryAs(p, user, c.anyQuery())
 		if listed := view.Query(command.QueryAs{User: workload.Admin, Query: command.ListLeaseOwners{}}); listed.Code == command.CodeOK {
 			owners, _ := command.DecodeLeaseOwners(listed.Value) // a malformed list has no owners

@@ -68,6 +68,10 @@ func (w *watcher) receive(r mvcc.Reader, at core.Instance) {
 	memory := []int64{1 << 10, 8 << 10, 1 << 30}[w.Below(3)]
 	fits := mvcc.Budget{Fits: func(bytes int64) bool { return bytes <= max(memory, c.needs) }}
 	batch, err := c.cursor.NextWithin(r, []int{1, 400, maxResponseBytes}[w.Below(3)], fits)
+	if w.excuses(c.node, err) {
+		w.disconnect()
+		return
+	}
 	if err != nil {
 		w.report(c.node, oracle.Violated("mvcc-events", "cannot read the events after revision %d: %v", c.cursor.Cursor, err))
 		return

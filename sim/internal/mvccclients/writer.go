@@ -15,8 +15,7 @@ func (c *client) write() {
 	p := c.anyProcess()
 	query := c.Query()
 	c.read(p, func(r mvcc.Reader, at core.Instance) {
-		c.Counts.Queries++
-		c.report(p.node, c.checker.CheckQuery(at, query, mvcc.Query(r, query, maxResponseBytes)))
+		c.checkQuery(p.node, at, query, mvcc.Query(r, query, maxResponseBytes))
 		c.listPast(p, r, at)
 	})
 	c.update(c.Update(), func(mvcc.Result) {})
@@ -34,8 +33,7 @@ func (c *client) listPast(p process, r mvcc.Reader, at core.Instance) {
 	page := mvcc.Range{Span: mvcc.Span{Key: "\x00", End: mvcc.NoEnd}, Limit: limit, Revision: revision}
 	for {
 		result := mvcc.Query(r, page, maxResponseBytes)
-		c.Counts.Queries++
-		c.report(p.node, c.checker.CheckQuery(at, page, result))
+		c.checkQuery(p.node, at, page, result)
 		if !result.More {
 			return
 		}

@@ -122,8 +122,8 @@ func (g *ChosenLog) countEntry(l *Ledger, i core.Instance, h Held) (v Vote, quor
 	if g.Configuration(i).Voter(l.seat).Incarnation != l.Incarnation {
 		return Vote{}, false
 	}
-	seats, _ := g.vote(l.seat, i, h.Ballot, h.Digest) // the other branch has checked this vote
-	return Vote{Ballot: h.Ballot, Digest: h.Digest, Seats: seats}, g.Configuration(i).Majority(seats)
+	v = g.vote(l.seat, i, h.Ballot, h.Digest)
+	return v, g.Configuration(i).Majority(v.Seats)
 }
 
 // Join moves the log to branch g, which must contain every value that the log has committed.
@@ -150,11 +150,6 @@ func (x *DurableBeforeSend) KeepRequests(old *DurableBeforeSend) *DurableBeforeS
 }
 
 // Fork returns a copy of the check for the branch g.
-func (p *Proposals) Fork(g *ChosenLog) *Proposals {
-	return &Proposals{ledgers: slices.Clone(p.ledgers), log: g, seen: maps.Clone(p.seen), OnNew: p.OnNew}
-}
-
-// Fork returns a copy of the check for the branch g.
 func (c *Commits) Fork(g *ChosenLog) *Commits { return &Commits{log: g, last: slices.Clone(c.last)} }
 
 // Fork returns a copy of the check for the branch g, which shares the given number of instances
@@ -162,20 +157,6 @@ func (c *Commits) Fork(g *ChosenLog) *Commits { return &Commits{log: g, last: sl
 func (a *Applies) Fork(g *ChosenLog, shared core.Instance) *Applies {
 	return &Applies{log: g, Last: slices.Clone(a.Last), chains: slices.Clone(a.chains[:min(len(a.chains), int(shared)+1)])}
 }
-
-// Fork adds a branch that shares the given number of instances with the branch parent, and returns its
-// number. The first branch has the number 0.
-func (s *Steps) Fork(parent int, shared core.Instance) int { return s.run.Fork(parent, shared) }
-
-// Move records that a node now belongs to the given branch.
-func (s *Steps) Move(seat core.Seat, branch int) { s.run.Move(seat, branch) }
-
-// Enter selects the branch to which the next call of Changed applies.
-func (s *Steps) Enter(branch int) { s.run.Enter(branch) }
-
-// RolledBack records that a majority of the disks was rolled back while no node was candidate or
-// master.
-func (s *Steps) RolledBack() { s.run.RolledBack() }
 
 // Fork returns a copy of the check for another branch. A rejection may rest on entries that the
 // other branch lacks, so it does not count there.

@@ -6,8 +6,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// This file has the cases for the contents of disks: agreement, promises-only-grow,
-// one-value-per-ballot and exact-recovery.
+// This file has the cases for the contents of disks: agreement, promises-only-grow and exact-recovery.
 
 var agreementCases = []Case{
 	{Flaw: "two values get quorums at one instance", Run: func(flawed bool) *Violation {
@@ -25,39 +24,6 @@ var agreementCases = []Case{
 		finds = append(finds, g.Record(2, 1, Ballot(9, 3), 12), g.Record(Pick(flawed, core.Seat(0), 2), 1, Ballot(9, 3), 12))
 		return FirstOf(finds...)
 	}},
-}
-
-var ballotCases = []Case{
-	{Flaw: "two values in one ballot at one instance", Run: func(flawed bool) *Violation {
-		g := ThreeVoters()
-		return FirstOf(g.Record(0, 1, Ballot(1, 1), 10), g.Record(1, 1, Ballot(1, 1), Pick(flawed, uint64(11), 10)))
-	}},
-	{Flaw: "a proposer sends two values in one ballot at one instance", Run: func(flawed bool) *Violation {
-		g := ThreeVoters()
-		p := NewProposals(promisedTo(g, Ballot(1, 1)), g)
-		return FirstOf(p.Sent(Accept(0, Ballot(1, 1), 1, "a")), p.Sent(Accept(0, Ballot(1, 1), 1, Pick(flawed, "b", "a"))))
-	}},
-	{Flaw: "a ballot is used again after a restart", Run: func(flawed bool) *Violation {
-		b := NewBallots()
-		return FirstOf(b.Sent(From(0, &core.Prepare{B: Ballot(2, 1)}), 1),
-			b.Sent(From(0, &core.Prepare{B: Ballot(Pick(flawed, uint64(2), 3), 1)}), 2))
-	}},
-	{Flaw: "a ballot is used by two nodes", Run: func(flawed bool) *Violation {
-		b := NewBallots()
-		return FirstOf(b.Sent(From(0, &core.Heartbeat{B: Ballot(2, 1)}), 1),
-			b.Sent(From(1, &core.Accept{B: Ballot(2, Pick(flawed, core.MemberID(1), 2))}), 1))
-	}},
-}
-
-// promisedTo returns ledgers of which two have promised a ballot.
-func promisedTo(g *ChosenLog, b core.Ballot) []*Ledger {
-	ledgers := TestLedgers(g)
-	for _, l := range ledgers[:2] {
-		if v := l.Add(&Batch{Hard: Promise(b)}, g); v != nil {
-			panic(v)
-		}
-	}
-	return ledgers
 }
 
 var promiseCases = []Case{

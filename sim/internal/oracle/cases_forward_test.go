@@ -38,7 +38,7 @@ const second = int64(time.Second)
 // grantedLease returns a check in which lease 1 has a TTL of 2 s, and its grant was sent at 1 s.
 func grantedLease() *ClientLeases {
 	c := &ClientLeases{}
-	c.Requested(1, 2*time.Second)
+	c.Requested(1, 2*time.Second, 2*time.Second)
 	c.Observe(second, []mvcc.Lease{{ID: 1}})
 	c.Acknowledged(1, second, true)
 	return c

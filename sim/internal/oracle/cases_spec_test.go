@@ -108,19 +108,6 @@ func elected() (*scriptedRun, core.Ballot) {
 	return enact().campaigns(0, 1, b, 1).leads(0, b, 0b011), b
 }
 
-// withReusedBallot is a run in which node 0 has led in ballot 1.1 twice, because nodes 0 and 1 were
-// rolled back in between. For instance 1, it first proposed the value 7 and then the value 8.
-func withReusedBallot() (*scriptedRun, core.Ballot) {
-	p, b := elected()
-	p.proposes(0, b, 1, 7).syncs(0)
-	p.s.RolledBack()
-	for seat := range core.Seat(2) {
-		p.s.Wiped(seat)
-		p.restarts(seat, core.Ballot{})
-	}
-	return p.campaigns(0, 1, b, 1).leads(0, b, 0b011).proposes(0, b, 1, 8), b
-}
-
 // atBoundary is a run in which node 0 has committed all instances before a boundary. After the
 // boundary, node 1 has no vote and node 2 is member 4. Node 2 has caught up.
 func atBoundary() (*scriptedRun, core.Ballot) {
@@ -176,19 +163,6 @@ func chosenInSecondBallot() (p *scriptedRun, first, second core.Ballot) {
 }
 
 var stepCases = []Case{
-	{Flaw: "a node restarts with a value that no use of its ballot has proposed", Run: func(flawed bool) *Violation {
-		p, b := withReusedBallot()
-		held := core.Event{Instance: 1, Ballot: b, ValueHash: Pick(flawed, uint64(9), 7)}
-		return p.accepts(2, b, 1, 7).syncs(2).restarts(2, b, held).found
-	}},
-	{Flaw: "a node takes a value that only another branch has chosen", Run: func(flawed bool) *Violation {
-		p, b := elected()
-		p.proposes(0, b, 1, 7).syncs(0)
-		p.s.Move(Pick(flawed, core.Seat(2), 1), p.s.Fork(0, 0))
-		p.accepts(1, b, 1, 7).syncs(1).commits(0, b, 1)
-		take := core.Event{Action: core.ActTake, Ballot: b, Instance: 1, ValueHash: 7}
-		return p.takes(2, take, func(e *core.Event) { e.Commit = 1 }).found
-	}},
 	{Flaw: "a ballot goes on behind its boundary", Run: func(flawed bool) *Violation {
 		p, b := atBoundary()
 		if !flawed {
@@ -296,17 +270,6 @@ var stepCases = []Case{
 			p.accepts(1, next, 1, 7)
 		}
 		return FirstOf(p.found, p.s.CheckReply(1, &core.HeartbeatReply{B: next, Last: 1}, 1))
-	}},
-	{Flaw: "an accepted value was proposed in neither use of a reused ballot", Run: func(flawed bool) *Violation {
-		p, b := withReusedBallot()
-		return p.accepts(2, b, 1, Pick[uint64](flawed, 9, 7)).found
-	}},
-	{Flaw: "a proposal from the former use of a ballot is accepted in another ballot", Run: func(flawed bool) *Violation {
-		p, b := withReusedBallot()
-		next := Ballot(2, 2)
-		p.takes(0, core.Event{Action: core.ActStepDown, Ballot: b}, func(e *core.Event) { e.Role = core.RoleFollower })
-		p.campaigns(1, 2, next, 2).leads(1, next, 0b110).proposes(1, next, 1, 9)
-		return p.accepts(2, next, 1, Pick[uint64](flawed, 7, 9)).found
 	}},
 	{Flaw: "a node copies a chosen value with a ballot in which no peer has committed it", Run: func(flawed bool) *Violation {
 		p, b := elected()

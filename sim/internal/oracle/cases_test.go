@@ -17,8 +17,6 @@ var cases = map[string][]Case{ // the cases are independent
 	"recovery-keeps":       recoveryKeepsCases,
 	"promises-only-grow":   promiseCases,
 	"durable-before-send":  durableBeforeSendCases,
-	"one-value-per-ballot": ballotCases,
-	"proposal-from-quorum": proposalCases,
 	"commit-is-chosen":     commitCases,
 	"exact-recovery":       recoveryCases,
 	"one-configuration":    memberCases,

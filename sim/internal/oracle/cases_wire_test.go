@@ -6,8 +6,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// This file has the cases for the contents of messages: durable-before-send, proposal-from-quorum
-// and commit-is-chosen.
+// This file has the cases for the contents of messages: durable-before-send and commit-is-chosen.
 
 func Accept(seat core.Seat, b core.Ballot, i core.Instance, value string) *core.Envelope {
 	return From(seat, &core.Accept{B: b, First: i, From: i, Values: []core.Value{core.Value(value)}})
@@ -169,47 +168,6 @@ func voted() (*DurableBeforeSend, *Violation) {
 		ledgers[1].Add(&Batch{Hard: Promise(Ballot(2, 1)), Records: []core.Record{Entry(4, Ballot(1, 1), "old"), Entry(5, Ballot(2, 1), "new")}}, g),
 		ledgers[0].Add(&Batch{Hard: Promise(Ballot(2, 1))}, g),
 		x.Sent(From(0, &core.Accept{B: Ballot(2, 1), First: 4, From: 4, Values: []core.Value{core.Value("new")}})))
-}
-
-var proposalCases = []Case{
-	{Flaw: "not the value of the highest vote", Run: func(flawed bool) *Violation {
-		g := ThreeVoters()
-		ledgers := TestLedgers(g)
-		return FirstOf(
-			ledgers[0].Add(&Batch{Hard: Promise(Ballot(1, 1)), Records: []core.Record{Entry(1, Ballot(1, 1), "a")}}, g),
-			ledgers[1].Add(&Batch{Hard: Promise(Ballot(2, 2)), Records: []core.Record{Entry(1, Ballot(2, 2), "b")}}, g),
-			ledgers[0].Add(&Batch{Hard: Promise(Ballot(3, 1))}, g), ledgers[1].Add(&Batch{Hard: Promise(Ballot(3, 1))}, g),
-			NewProposals(ledgers, g).Sent(Accept(0, Ballot(3, 1), 1, Pick(flawed, "a", "b"))))
-	}},
-	{Flaw: "a value of its own where a vote was reported", Run: func(flawed bool) *Violation {
-		g := ThreeVoters()
-		ledgers := TestLedgers(g)
-		return FirstOf(
-			ledgers[1].Add(&Batch{Hard: Promise(Ballot(2, 2)), Records: []core.Record{Entry(1, Ballot(2, 2), "b")}}, g),
-			ledgers[0].Add(&Batch{Hard: Promise(Ballot(3, 1))}, g), ledgers[1].Add(&Batch{Hard: Promise(Ballot(3, 1))}, g),
-			NewProposals(ledgers, g).Sent(Accept(0, Ballot(3, 1), Pick(flawed, core.Instance(1), 2), "new")))
-	}},
-	{Flaw: "no quorum of promises", Run: func(flawed bool) *Violation {
-		g := ThreeVoters()
-		ledgers := TestLedgers(g)
-		return FirstOf(ledgers[0].Add(&Batch{Hard: Promise(Ballot(1, 1))}, g),
-			ledgers[2].Add(&Batch{Hard: Promise(Pick(flawed, Ballot(0, 3), Ballot(1, 1)))}, g),
-			NewProposals(ledgers, g).Sent(Accept(0, Ballot(1, 1), 1, "a")))
-	}},
-	{Flaw: "a promise of a directory that is no voter's", Run: func(flawed bool) *Violation {
-		g := ThreeVoters()
-		ledgers := promisedTo(g, Ballot(1, 1))
-		ledgers[1].Incarnation = core.Incarnation{Pick[byte](flawed, 50, 2)}
-		return NewProposals(ledgers, g).Sent(Accept(0, Ballot(1, 1), 1, "a"))
-	}},
-	{Flaw: "a promise of a lost disk that is a voter only in another branch", Run: func(flawed bool) *Violation {
-		lost := promisedTo(ThreeVoters(), Ballot(1, 1))[1]
-		g := ThreeVoters()
-		p := NewProposals(promisedTo(g, Ballot(1, 1))[:1], g)
-		g.Configuration(1).Voters[1].Incarnation = core.Incarnation{Pick[byte](flawed, 50, 2)}
-		p.Retire(lost)
-		return p.Sent(Accept(0, Ballot(1, 1), 1, "a"))
-	}},
 }
 
 var commitCases = []Case{

@@ -10,7 +10,7 @@ import (
 // ClientLeases implements the client-leases check for the leases of the MVCC store. A lease must
 // last for its TTL, measured from when its holder sent the grant or the last acknowledged
 // keep-alive. It ends at the instant at which its removal is chosen. All times are simulated times.
-// Holders must use each lease ID once, and call Revoking before they revoke a lease.
+// Holders must call Revoking before they revoke a lease, and may use its ID again only afterwards.
 type ClientLeases struct {
 	all  map[int64]*clientLease // only used for lookups
 	open []*clientLease         // leases that have not ended, including those not granted yet
@@ -19,20 +19,22 @@ type ClientLeases struct {
 type clientLease struct {
 	id      int64
 	ttl     time.Duration
-	exists  bool  // the grant is chosen
-	renewed int64 // send time of the latest acknowledged grant or keep-alive, or 0
-	ended   int64 // time at which the removal was chosen, or 0
+	least   time.Duration // time in which the fastest clock measures ttl
+	exists  bool          // the grant is chosen
+	renewed int64         // send time of the latest acknowledged grant or keep-alive, or 0
+	ended   int64         // time at which the removal was chosen, or 0
 	// released is true once the holder has sent a revocation. revoked is the time of its acknowledgement, or 0.
 	released bool
 	revoked  int64
 }
 
-// Requested records that a client is about to request a lease.
-func (c *ClientLeases) Requested(id int64, ttl time.Duration) {
+// Requested records that a client is about to request a lease, which must last for at least the
+// time in which the fastest clock measures its TTL.
+func (c *ClientLeases) Requested(id int64, ttl, least time.Duration) {
 	if c.all == nil {
 		c.all = map[int64]*clientLease{}
 	}
-	c.all[id] = &clientLease{id: id, ttl: ttl}
+	c.all[id] = &clientLease{id: id, ttl: ttl, least: least}
 	c.open = append(c.open, c.all[id])
 }
 
@@ -79,7 +81,7 @@ func (c *ClientLeases) Acknowledged(id int64, sent int64, found bool) *Violation
 
 func (c *ClientLeases) checkDuration(l *clientLease) *Violation {
 	lasted := time.Duration(l.ended - l.renewed)
-	if l.ended != 0 && l.renewed != 0 && lasted < l.ttl && !l.released {
+	if l.ended != 0 && l.renewed != 0 && lasted < l.least && !l.released {
 		return Violated("client-leases", "lease %d has a TTL of %s, but expired %s after its last acknowledged grant or keep-alive was sent", l.id, l.ttl, lasted)
 	}
 	return nil

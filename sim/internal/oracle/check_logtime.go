@@ -25,12 +25,11 @@ type TimestampBounds struct {
 	// Early and Late are the largest acceptable errors in either direction.
 	Early, Late time.Duration
 	// Waive, if not nil, reports whether an exception accepts a larger error. An early error is negative.
-	// step is the time by which the timestamp advances the time of the log.
-	Waive func(offset, step time.Duration) bool
+	Waive func(offset time.Duration) bool
 }
 
-func (b *TimestampBounds) allow(offset, step time.Duration) bool {
-	return -b.Early <= offset && offset <= b.Late || b.Waive != nil && b.Waive(offset, step)
+func (b *TimestampBounds) allow(offset time.Duration) bool {
+	return -b.Early <= offset && offset <= b.Late || b.Waive != nil && b.Waive(offset)
 }
 
 // Proposed records the proposal of a value with the given Value.Hash. Only the first one counts,
@@ -64,7 +63,7 @@ func (l *LogTimes) Applied(seat core.Seat, i core.Instance, v core.Value, clock 
 			seat, clock, i, stamp, before)
 	}
 	bounds, proposed := l.proposals[proposedValue{i, v.Hash()}]
-	if stamped && proposed && !bounds.allow(stamp.Sub(bounds.Now), stamp.Sub(before.Time)) {
+	if stamped && proposed && !bounds.allow(stamp.Sub(bounds.Now)) {
 		return Violated("log-time", "instance %d has the stamp %v, but was proposed at %v", i, stamp, bounds.Now)
 	}
 	return nil

@@ -254,8 +254,7 @@ func (r *MVCC) CheckIdle(i core.Instance, told revisions.WatchChecker) *Violatio
 // limit on its size applies, the master may compact only at a revision that has reached a certain age.
 type HistoryAges struct {
 	Exceptions exception.Uses
-	// Drifting is set if the clocks may exceed their bound, and WasFull once a disk has been full.
-	Drifting, WasFull bool
+	WasFull    bool // whether a disk has been full
 
 	revisions []revisionTime // ascending
 	compacted int64          // revision of the last compaction that was checked
@@ -281,8 +280,7 @@ func (h *HistoryAges) Observe(now, revision, compacted int64, age time.Duration)
 		return Violated("mvcc-responses", "the master compacted at revision %d, which does not exist", compacted)
 	}
 	early := time.Duration(now-h.revisions[k].chosenAt) < age-age/50 // the master's clock may be 2% fast
-	if early && !h.Exceptions.Waive(exception.EarlyCompaction, h.WasFull) &&
-		!h.Exceptions.Waive(exception.ClockDrift, h.Drifting) {
+	if early && !h.Exceptions.Waive(exception.EarlyCompaction, h.WasFull) {
 		return Violated("mvcc-responses", "the master compacted at revision %d, which is not %s old", compacted, age)
 	}
 	return nil

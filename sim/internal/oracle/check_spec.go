@@ -12,9 +12,11 @@ import (
 // and the resulting state must match the state that the node reports. A node may only serve consistent
 // reads while the Read action is enabled.
 type Steps struct {
-	run    *refine.Run
-	Failed bool // whether a step was rejected, after which checking stops
-	taken  uint64
+	run  *refine.Run
+	uses exception.Uses
+	// Ended is true once a step was rejected or a majority was rolled back. No further steps are checked.
+	Ended bool
+	taken uint64
 }
 
 // invariantInterval is the number of steps between two evaluations of the invariants, except in a replay.
@@ -22,10 +24,8 @@ const invariantInterval = 256
 
 // specExceptions holds the exception for each kind of violation that package refine accepts.
 var specExceptions = [...]*exception.Exception{
-	refine.LossyRestart:       exception.LossyRestart,
-	refine.ForgetfulVoter:     exception.ForgetfulVoter,
-	refine.RolledBackMajority: exception.RolledBackMajority,
-	refine.ReusedBallot:       exception.ReusedBallot,
+	refine.LossyRestart:   exception.LossyRestart,
+	refine.ForgetfulVoter: exception.ForgetfulVoter,
 }
 
 // NewSteps returns a check that starts in the initial state of the specification. It counts the
@@ -39,8 +39,12 @@ func NewSteps(o *config.Options, uses exception.Uses) *Steps {
 	}
 	waived := func(w refine.Waiver) { uses.Waive(specExceptions[w], true) }
 	run := refine.NewRun(refine.Config{Members: members, Delta: config.DefaultDelta, Drifting: o.Drift, Waived: waived})
-	return &Steps{run: run}
+	return &Steps{run: run, uses: uses}
 }
+
+// RolledBack ends the check, because a majority of the disks was rolled back. The specification has no state for
+// such a cluster.
+func (s *Steps) RolledBack() { s.Ended = s.uses.Waive(exception.RolledBackMajority, true) }
 
 // Founded records the bootstrap record of the cluster.
 func (s *Steps) Founded(g *core.Genesis) { s.run.SetDelta(g.ChangeDelay()) }
@@ -49,7 +53,9 @@ func (s *Steps) Founded(g *core.Genesis) { s.run.SetDelta(g.ChangeDelay()) }
 // first instance that the new voters decide. ids holds the member ID of each node, or 0 for a
 // non-voter.
 func (s *Steps) Changed(at, from core.Instance, ids []core.MemberID) {
-	s.run.AddConfiguration(at, from, ids)
+	if !s.Ended {
+		s.run.AddConfiguration(at, from, ids)
+	}
 }
 
 // Epoch returns the first instance of the node's current configuration in the specification.
@@ -58,7 +64,7 @@ func (s *Steps) Epoch(seat core.Seat) core.Instance { return max(1, s.run.Epoch(
 // CheckStep verifies one trace event of a node. voter is true if the node's disk belongs to a voter
 // of the node's current configuration. now is the time on the node's clock.
 func (s *Steps) CheckStep(seat core.Seat, voter bool, now core.Time, e *core.Event) *Violation {
-	if s.Failed {
+	if s.Ended {
 		return nil
 	}
 	s.taken++
@@ -80,7 +86,7 @@ func (s *Steps) Observe(seat core.Seat, running bool, now core.Time) {
 
 // CheckInvariants evaluates the inductive invariant of the proof after the given step.
 func (s *Steps) CheckInvariants(seat core.Seat, e *core.Event) *Violation {
-	if s.Failed {
+	if s.Ended {
 		return nil
 	}
 	return s.report(s.run.CheckInvariants(refine.Sample{Seat: seat, Event: e, Number: s.taken}))
@@ -92,7 +98,7 @@ type StartedFrom = refine.Disk
 // Restarted verifies the state that a node recovered from its disk. That state is given as a list
 // of trace events in found.
 func (s *Steps) Restarted(seat core.Seat, disk StartedFrom, now core.Time, found []core.Event) *Violation {
-	if s.Failed {
+	if s.Ended {
 		return nil
 	}
 	return s.report(s.run.Restart(seat, disk, now, found))
@@ -102,27 +108,31 @@ func (s *Steps) report(reason string) *Violation {
 	if reason == "" {
 		return nil
 	}
-	s.Failed = true
+	s.Ended = true
 	return Violated("spec-step", "%s", reason)
 }
 
 // WithUnsynced adds the node's unsynced writes to v, which may be nil. They distinguish a missing sync from a
 // missing write.
 func (s *Steps) WithUnsynced(seat core.Seat, v *Violation) *Violation {
-	if v != nil && !s.Failed {
+	if v != nil && !s.Ended {
 		v.Text += "\nAppended to its log and waiting for a sync: " + s.run.DescribeUnsynced(seat)
 	}
 	return v
 }
 
 // Wiped records that a node's disk was replaced.
-func (s *Steps) Wiped(seat core.Seat) { s.run.Wipe(seat) }
+func (s *Steps) Wiped(seat core.Seat) {
+	if !s.Ended {
+		s.run.Wipe(seat)
+	}
+}
 
 // CheckReply verifies that a node has accepted every instance that its heartbeat reply claims, in
 // the master's ballot or a higher one. first is the first instance of that ballot. A false claim
 // would stop the master from retransmitting the missing entries.
 func (s *Steps) CheckReply(seat core.Seat, m *core.HeartbeatReply, first core.Instance) *Violation {
-	for i := max(first, m.Commit+1); i <= m.Last && !s.Failed; i++ {
+	for i := max(first, m.Commit+1); i <= m.Last && !s.Ended; i++ {
 		if !s.run.Holds(seat, i, m.B) {
 			return Violated("spec-step", "n%d sent %s, but has not accepted instance %d in that ballot", seat, Describe(m), i)
 		}
@@ -133,7 +143,7 @@ func (s *Steps) CheckReply(seat core.Seat, m *core.HeartbeatReply, first core.In
 // CheckServing verifies that the specification allows a node to serve consistent reads at time now
 // on its clock.
 func (s *Steps) CheckServing(seat core.Seat, now core.Time) *Violation {
-	if s.Failed {
+	if s.Ended {
 		return nil
 	}
 	return s.report(s.run.Read(seat, now))

@@ -142,21 +142,33 @@ func (g *ChosenLog) LastForwarded(floor, i core.Instance) core.Instance {
 	return floor
 }
 
+// vote records a node's durable vote for a value in ballot b of instance i, and returns all votes for it.
+func (g *ChosenLog) vote(seat core.Seat, i core.Instance, b core.Ballot, digest uint64) Vote {
+	s := g.slot(i)
+	k := slices.IndexFunc(s.Votes, func(v Vote) bool { return v.Ballot == b && v.Digest == digest })
+	if k < 0 {
+		k = len(s.Votes)
+		s.Votes = append(s.Votes, Vote{Ballot: b, Digest: digest})
+	}
+	s.Votes[k].Seats = s.Votes[k].Seats.With(seat)
+	return s.Votes[k]
+}
+
 // Record counts a node's durable vote for the value with the given digest, in ballot b of instance
 // i. It returns a violation if the vote breaks a consensus invariant.
-func (g *ChosenLog) Record(seat core.Seat, i core.Instance, b core.Ballot, digest uint64) *Violation {
-	seats, found := g.vote(seat, i, b, digest)
+func (g *ChosenLog) Record(seat core.Seat, i core.Instance, b core.Ballot, digest uint64) (found *Violation) {
+	v := g.vote(seat, i, b, digest)
 	// An entry from before a rollback may be copied after its ballot was reused in another epoch.
-	if slices.ContainsFunc(g.Slots[i].Votes, func(v Vote) bool { return v.Stale && v.Ballot == b && v.Digest == digest }) {
+	if v.Stale {
 		epoch, reused := g.ballots[b]
-		g.Exceptions.Waive(exception.ReusedBallot, reused && epoch != g.Configuration(i).From)
+		g.Exceptions.Waive(exception.RolledBackMajority, reused && epoch != g.Configuration(i).From)
 	} else {
-		found = Earlier(found, g.checkBallotEpoch(seat, b, i))
+		found = g.checkBallotEpoch(seat, b, i)
 	}
-	if !g.Configuration(i).Majority(seats) {
+	if !g.Configuration(i).Majority(v.Seats) {
 		return found
 	}
-	return Earlier(found, g.choose(i, Vote{Ballot: b, Digest: digest, Seats: seats}))
+	return Earlier(found, g.choose(i, v))
 }
 
 // advance extends the chosen prefix as far as possible and applies the control entries in the new

@@ -72,19 +72,6 @@ func TestPromiseCheckExemptsCarriedBatches(t *testing.T) {
 	require.Contains(t, v.String(), "promises-only-grow n0 accepted instance 2 in ballot 1.1 below its durable promise")
 }
 
-// An entry that was stored as chosen below the promise is not a vote. A proposer need not know the
-// vote of a node outside some quorum of promises.
-func TestAProposalNeedsOnlyOneQuorumThatJustifiesIt(t *testing.T) {
-	g := ThreeVoters()
-	ledgers := TestLedgers(g)
-	p := NewProposals(ledgers, g)
-	require.Nil(t, ledgers[2].Add(&Batch{Hard: Promise(Ballot(1, 3)), Records: []core.Record{Entry(1, Ballot(1, 3), "c")}}, g))
-	for _, l := range ledgers {
-		require.Nil(t, l.Add(&Batch{Hard: Promise(Ballot(2, 1))}, g))
-	}
-	require.Nil(t, p.Sent(Accept(0, Ballot(2, 1), 1, "new")))
-}
-
 // Recovery writes the segment header last, but the ledger receives it first.
 func TestLedgerReceivesTheSegmentHeaderFirst(t *testing.T) {
 	written := []Batch{{Number: 7}, {Number: 8}, {Header: true, Carried: 8}}

@@ -22,8 +22,8 @@
 //
 // The checks of the protocol:
 //
-//	check_agreement.go, check_ballot.go       one chosen value per instance, and one value per ballot
-//	check_promise.go, check_proposal.go       promises only grow, and proposals follow the rule of Paxos
+//	check_agreement.go                        one chosen value per instance
+//	check_promise.go                          promises only grow
 //	check_durable.go, check_rollback.go       records are durable before they are acknowledged
 //	check_commit.go, check_commit_durable.go  committed entries are chosen and durable
 //	check_snapshot.go                         a new log segment after the installation of a snapshot
@@ -34,7 +34,6 @@
 //	check_locality.go                         datacentre-aware quorums
 //	check_branch.go, check_recovery.go        conflicting branches, and recovered clusters
 //	check_logtime.go                          the time in the log
-//	check_backlog.go                          bounded backlogs
 //	check_spec.go                             the refinement of the proved specification
 //
 // The checks of the state and of clients:

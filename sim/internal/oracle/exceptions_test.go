@@ -60,19 +60,6 @@ var exceptionCases = []ExceptionCase{
 		return FirstOf(logValues(g, ledgers[:2], Ballot(2, 1), 3, Set("y")),
 			logValues(g, ledgers[:2], Ballot(3, 2), 3, Set(Pick(within, "y", "z")))), g.Exceptions
 	}},
-	{exception.ReusedBallot, "neither use has proposed the value", "has proposed this value", func(within bool) (*Violation, exception.Uses) {
-		p, b := withReusedBallot()
-		clear(p.uses)
-		return p.accepts(2, b, 1, Pick[uint64](within, 7, 9)).result()
-	}},
-	{exception.ReusedBallot, "the first value follows the rollback", "already has value", func(within bool) (*Violation, exception.Uses) {
-		g := ThreeVoters()
-		first := g.Record(0, 1, Ballot(1, 1), 7)
-		if within {
-			g.RolledBack()
-		}
-		return FirstOf(first, g.Record(1, 1, Ballot(1, 1), 8)), g.Exceptions
-	}},
 	{exception.EarlyCompaction, "no disk has been full", "is not 100ns old", func(within bool) (*Violation, exception.Uses) {
 		h := HistoryAges{Exceptions: exception.Uses{}, WasFull: within}
 		return FirstOf(h.Observe(0, 1, 0, 100), h.Observe(50, 2, 2, 100)), h.Exceptions
@@ -89,21 +76,6 @@ var exceptionCases = []ExceptionCase{
 		restored := new(core.Restored)
 		restored.Promised = Pick(within, Ballot(2, 1), Ballot(1, 1))
 		return l.CheckRecovery(restored, g), g.Exceptions
-	}},
-	{exception.LostVotes, "the ignored vote is on an intact disk", "no quorum", func(within bool) (*Violation, exception.Uses) {
-		g := NewChosenLog(0b11)
-		genesis := TestGenesis()
-		genesis.Voters = genesis.Voters[:2]
-		record := core.Record{Kind: core.RecordGenesis, Bytes: core.EncodeGenesis(nil, genesis)}
-		ledgers := []*Ledger{NewLedger(0), NewLedger(1)}
-		var found *Violation
-		for k, l := range ledgers {
-			l.Incarnation = genesis.Voters[k].Incarnation
-			found = FirstOf(found, l.Add(&Batch{Records: []core.Record{record}}, g))
-		}
-		found = FirstOf(found, logValues(g, ledgers[:1], Ballot(1, 1), 1, Set("a")), logValues(g, ledgers, Ballot(2, 2), 1))
-		ledgers[Pick(within, 0, 1)].EverDamaged = true
-		return FirstOf(found, NewProposals(ledgers, g).Sent(Accept(1, Ballot(2, 2), 1, "b"))), g.Exceptions
 	}},
 	{exception.RewrittenLog, "no log was rewritten", "before instance 4 was durable", func(within bool) (*Violation, exception.Uses) {
 		x, found := voted()

@@ -116,6 +116,15 @@ type proposedMembers struct {
 	members        core.Membership
 }
 
+// NoteProposals records the membership entries in an Accept, which may be chosen before any disk has them.
+func (g *ChosenLog) NoteProposals(m *core.Accept) {
+	for k, v := range m.Values {
+		if v.Kind() == core.KindMembers {
+			g.noteMembers(m.From+core.Instance(k), DigestOf(v), v)
+		}
+	}
+}
+
 func (g *ChosenLog) noteMembers(i core.Instance, digest uint64, v core.Value) {
 	if v.Kind() != core.KindMembers {
 		return

@@ -189,6 +189,7 @@ var phrases = []phrase{
 		choice: flapTimes},
 	{kind: choice.DecideLeftOutPeer,
 		text: "if the {N} permanently faulty node treats one healthy peer differently, it is the peer with index {C}"},
+	{kind: choice.DecideMistake, text: "after loss number {n} of a datacentre, the operator restores it by mistake"},
 	{kind: choice.DecideLoseSite,
 		text: "datacentre {C} is cut off permanently when fault injection ends for the {N} time", choice: siteNames},
 
@@ -247,6 +248,7 @@ var phrases = []phrase{
 		choice: numbers(cluster.FreeBytesWhenFull[:])},
 	{kind: choice.DecideMisread, text: "one disk read in " + theJob + " wrongly returns {C}",
 		choice: cluster.MisreadWords},
+	{kind: choice.DecideIOError, text: "disk operation number {C} in " + theJob + " fails"},
 	{kind: choice.DecideMisreadAt, text: "the disk read that returns wrong data in " + theJob + " is read number {C}",
 		choice: numbers(cluster.MisreadAt[:])},
 	{kind: choice.DecideMisreadAgain,
@@ -300,6 +302,7 @@ var phrases = []phrase{
 		text: "in time slot {n}, the backup destination runs out of space for {C}", choice: scaledFaultTimes(2, 1)},
 	{kind: choice.DecideOutage, fixed: choice.Identity{M: uint32(config.FaultDestinationHang)},
 		text: "in time slot {n}, the backup destination stops responding for {C}", choice: scaledFaultTimes(2, 1)},
+	{kind: choice.DecideDestinationDamage, text: "in time slot {n}, damage the archive, with the random number {C}"},
 	{kind: choice.DecideOutageTarget,
 		text:   `the outage "{class}" of the backup destination in time slot {n} affects only node {C}`,
 		choice: from1(nodeNames)},

@@ -124,6 +124,7 @@ var topicOf = map[choice.DecisionKind]int{ // never iterated, so map order canno
 	choice.DecideJobTime: topicDisks, choice.DecideResultDelay: topicDisks, choice.DecideStall: topicDisks, choice.DecideImage: topicDisks, choice.DecideTorn: topicDisks, choice.DecideSyncFault: topicDisks,
 	choice.DecideSyncLost: topicDisks, choice.DecideWritebackError: topicDisks, choice.DecideEvict: topicDisks, choice.DecideFull: topicDisks,
 	choice.DecideCorrupt: topicDisks, choice.DecideCorruptFile: topicDisks, choice.DecideCorruptBatchHeader: topicDisks, choice.DecideCorruptFileHeader: topicDisks, choice.DecideCorruptOffset: topicDisks, choice.DecideCorruptBit: topicDisks, choice.DecideAfterCorruption: topicDisks, choice.DecideImages: topicDisks,
+	choice.DecideIOError:      topicDisks,
 	choice.DecidePartialWrite: topicDisks, choice.DecideMisread: topicDisks, choice.DecideMisreadAt: topicDisks, choice.DecideMisreadAgain: topicDisks,
 	choice.DecideClockRate: topicClocks, choice.DecideClockRateDuration: topicClocks,
 	choice.DecideClientOp: topicClients, choice.DecideClientKey: topicClients, choice.DecideClientArg: topicClients, choice.DecideClientNode: topicClients,

@@ -297,7 +297,7 @@ func TestFaultsWithoutAnEffectAreReportedWithTheReason(t *testing.T) {
 			`lasts 1000ms" has no effect`},
 		{"run the 1st recovery test on a corrupted copy of the disk of node n9", "there is no node n9"},
 		{"client c9 resends the update of its 9th request, because the outcome is unknown", "there is no client c9"},
-		{"needs clock-drift", `f:3: "needs clock-drift" is not met`},
+		{"needs lease-reads", `f:3: "needs lease-reads" is not met`},
 	} {
 		lines, want := c[0], c[1]
 		// The options of a case extend the common header.

@@ -146,7 +146,7 @@ func (s *Stage) Update(n *cluster.Node, u command.Update, onResponse func(*clust
 // Forge delivers a fabricated message that appears to come from a peer. It disables the spec-step
 // check, because no spec action produced the message.
 func (s *Stage) Forge(from, to *cluster.Node, msg core.Message) {
-	s.Truth.Steps.Failed = true
+	s.Truth.Steps.Ended = true
 	to.Enqueue(cluster.Input{Kind: cluster.InMessage, Env: core.Envelope{From: from.Seat, To: to.Seat, Cluster: to.Ledger.Genesis.Cluster,
 		FromInc: from.Ledger.Incarnation, ToInc: to.Ledger.Incarnation, Msg: msg}})
 }

@@ -99,7 +99,11 @@ func (d *draw) confirmAgain() Operation {
 
 // bound returns a random range bound.
 func (d *draw) bound() command.Bound {
-	switch d.below(4) {
+	switch d.below(6) {
+	case 4: // the ends of the prefix "k", on which most users have a role
+		return command.Including([...]string{"k", "l"}[d.below(2)])
+	case 5:
+		return command.Excluding([...]string{"k", "l"}[d.below(2)])
 	case 0:
 		return command.Including(d.key())
 	case 1:

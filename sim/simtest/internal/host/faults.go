@@ -12,6 +12,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc/lessor"
+	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 	"github.com/openvstorage/arakoon-go/sim/simtest/internal/history"
 	"github.com/openvstorage/arakoon-go/sim/simtest/internal/vnet"
@@ -30,6 +31,17 @@ var (
 	SlowDisk  NodeFault = (*Cluster).slowDisk
 	FullDisk  NodeFault = (*Cluster).fullDisk
 )
+
+// Suspend is a NodeFault that pauses machines and stops their clocks, as the suspension of a virtual machine does.
+func Suspend(c *Cluster, d time.Duration, nodes ...*node) {
+	for _, n := range nodes {
+		clock := n.clock
+		clock.setRate(-choice.Million)
+		c.lasts(d, func() { clock.setRate(0) })
+	}
+	c.logFault("%s: clock stopped for %v", list(nodes), short(d))
+	c.pause(d, nodes...)
+}
 
 // Inject injects a fault on the named nodes. It panics if the arguments are invalid.
 func (c *Cluster) Inject(fault NodeFault, d time.Duration, names []string) {

@@ -87,9 +87,11 @@ func newTest(t *testing.T) (simtest.Config, func(*testing.T, *simtest.Cluster)) 
 	}
 	cfg := simtest.Config{Lease: leasePeriod, Linearizable: true, Configure: configure, Functions: functions,
 		Timeout: 10 * time.Minute}
+	tally := &errorTally{counts: map[string]int{}}
+	t.Cleanup(func() { tally.check(t) })
 	return cfg, func(t *testing.T, c *simtest.Cluster) {
 		cryptotest.SetGlobalRandom(t, c.Seed())
-		(&world{t: t, c: c, host: (*host.Cluster)(c), ca: ca}).run()
+		(&world{t: t, c: c, host: (*host.Cluster)(c), ca: ca, errors: tally}).run()
 	}
 }
 
@@ -135,6 +137,8 @@ type world struct {
 	c    *simtest.Cluster
 	host *host.Cluster
 	ca   *authority.Authority
+
+	errors *errorTally
 
 	nodes peer.Nodes
 	// clusterID and members hold the IDs that the etcd API reported before the workload.
@@ -205,6 +209,10 @@ func (w *world) run() {
 	w.startLocks()
 	w.startRoles()
 	w.startIntruder()
+	w.startInvalidUpdates()
+	w.startPatientWriter()
+	w.startLoyalClient()
+	w.startTokenWatcher()
 	w.startOperator()
 	time.Sleep(faultTime)
 

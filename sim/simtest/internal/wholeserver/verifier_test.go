@@ -142,6 +142,7 @@ type servedRevision struct{ revision, begin, end int64 }
 
 func (w *world) verify(r *host.Record) {
 	v := &verifier{world: w, Record: r, model: modelOf(r.Log), served: map[uint64][]servedRevision{}}
+	w.errors.add(r.Calls)
 	for _, c := range r.Calls {
 		v.checkRefusal(c)
 		if c.Watch != nil {
@@ -318,7 +319,7 @@ func (v *verifier) checkError(x *exchange) {
 		v.errorf("roles: %v was denied", x)
 	case st.Message() == sessionExpired || st.Message() == notLeader || st.Message() == noLeader:
 		v.checkElectionError(x)
-	case refusalOf(x.err) != 0:
+	case refusalOf(x.err) != 0, x.client == invalidSender && st.Code() == codes.InvalidArgument:
 	case slices.Contains([]codes.Code{codes.InvalidArgument, codes.NotFound, codes.OutOfRange, codes.Unimplemented},
 		st.Code()):
 		v.errorf("response: %v was rejected: %v", x, x.err)
