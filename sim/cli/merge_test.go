@@ -111,7 +111,10 @@ func TestMergeAddsUpTheShards(t *testing.T) {
 		exceptions := regexp.MustCompile(`runs per exception:.* lost-records=15 .*\n`)
 		require.Regexp(t, exceptions, out)
 		out = exceptions.ReplaceAllString(out, "")
-		require.Equal(t, "No failures in 30 runs and 510 short focused runs.\nmerge profile=soak commit="+commit()+
+		require.Equal(t, "No failures in 30 runs and 510 short focused runs.\n"+
+			"searches for a linearization: total=0 undecided=0\n"+
+			"broken guarantees: safety=0 liveness=0\nmissed expectations: performance=0\n"+
+			"merge profile=soak commit="+commit()+
 			" shards=3/3 seeds=30 focused=510 twice=3 events=3000 virtual=4.500s failures=0 groups=0 uncovered=0 errors=0\n", out)
 	}
 	m := decodeFile[mergedSummary](t, merged, json.Unmarshal)
@@ -214,6 +217,7 @@ func TestMergeExitsWithTheMostSeriousResult(t *testing.T) {
 	}{
 		{func() { s.shards[2].Misses = []string{"never injected: torn"} }, exitCoverage},
 		{func() { s.shards[1].Interrupted = true }, exitCodeUnwrapped},
+		{func() { s.fail(4, "fair-turns", "a client starved", 4) }, exitPerformance},
 		{func() { s.fail(1, "deterministic", "the runs differ", 1) }, exitDeterminism},
 		{func() { s.fail(2, "liveness", "no master", 2) }, exitLiveness},
 		{func() { s.fail(3, "same-state", "the states differ", 3) }, exitSafety},
@@ -223,6 +227,27 @@ func TestMergeExitsWithTheMostSeriousResult(t *testing.T) {
 		require.Equal(t, step.code, code)
 		require.Contains(t, out, "Coverage target missed: shard 2/3: never injected: torn\n")
 	}
+}
+
+func TestMergeKeepsGuaranteesAndExpectationsApart(t *testing.T) {
+	s := newTestSweep(t)
+	s.fail(1, "fair-turns", "a client starved", 1)
+	s.fail(2, "fair-turns", "a client starved", 2)
+	s.fail(3, "liveness", "no master", 3)
+	junitFile := filepath.Join(t.TempDir(), "junit.xml")
+	_, out, _ := s.merge("--junit", junitFile)
+	require.Contains(t, out, "broken guarantees: safety=0 liveness=1\nmissed expectations: performance=2\n")
+
+	classes := map[string]string{}
+	for _, c := range decodeFile[junitSuite](t, junitFile, xml.Unmarshal).Cases {
+		if c.Failure != nil {
+			classes[c.Failure.Kind] = c.Class
+		}
+	}
+	require.Equal(t, map[string]string{
+		"fair-turns": "arakoon-sim.merge.soak.performance",
+		"liveness":   "arakoon-sim.merge.soak.liveness",
+	}, classes)
 }
 
 func TestMergeGroupsFailuresAndPicksTheSmallestReproduction(t *testing.T) {
