@@ -249,6 +249,10 @@ var FocusedPresets = []preset{
 			o.Faults = o.Faults.With(FaultOldVersion)
 			o.OldVersion = 300_000
 		}
+		if s.Below(2) == 0 { // some ranges end outside the prefix of a role
+			o.Ranges = true
+			o.Wide = true
+		}
 	}},
 	{"bare disasters", focusedDisasters},
 	{"bare archive", focusedArchive},
