@@ -112,7 +112,7 @@ var transferCases = []oracle.Case{
 		if !flawed {
 			w.Traced(0, 1, 2, &core.Event{Action: core.ActCommit})
 		}
-		return w.CheckReply(0, core.Time(3*time.Second), time.Second, &core.HeartbeatReply{WantsToLead: true})
+		return w.CheckReply(0, core.Time(3*time.Second), 2*time.Second, &core.HeartbeatReply{WantsToLead: true})
 	}},
 }
 

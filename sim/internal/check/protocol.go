@@ -22,7 +22,8 @@ func (n *node) checkMessage(env *core.Envelope) {
 	w.Report(checkMessageSize(env, w.Opts.FlightBytes()))
 	if m, ok := env.Msg.(*core.HeartbeatReply); ok {
 		w.Report(n.Truth.Steps.CheckReply(env.From, m, n.Truth.Sends.First[m.B]))
-		w.Report(n.Truth.Preferred.CheckReply(env.From, n.Clk.At(w.Now), n.Period(), m))
+		stable := cmp.Or(w.Opts.Tenths(w.Opts.StableFor), 2*n.Period())
+		w.Report(n.Truth.Preferred.CheckReply(env.From, n.Clk.At(w.Now), stable, m))
 	}
 }
 

@@ -548,10 +548,12 @@ func (r *Request) isRejection(err error) bool {
 func (n *Node) Reply(r *Request, o outcome) {
 	w := n.W
 	r.Truth = n.Truth
-	if o == Success && r.Admin == nil && r.afterVerdict && n.isRefuted() {
+	// A follower only relays the master's result of a leader query.
+	fromStore := o == Success && r.Admin == nil && (r.LeaderQuery == nil || n.IsMaster || !r.afterVerdict)
+	if fromStore && r.afterVerdict && n.isRefuted() {
 		w.Fail("same-state", "n%d served a request after it had found that its digest differs: %s", n.Seat, r)
 	}
-	if o == Success && r.Admin == nil && w.Exceptions.Waive(exception.DivergedState, n.mayHaveDiverged(r)) {
+	if fromStore && w.Exceptions.Waive(exception.DivergedState, n.mayHaveDiverged(r)) {
 		o = Unknown
 	}
 	if r.Conn != nil {

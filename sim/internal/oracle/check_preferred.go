@@ -42,11 +42,15 @@ func (w *PreferredBackoff) Traced(seat core.Seat, life uint32, now core.Time, e 
 // CheckReply verifies that a preferred node does not request leadership in a heartbeat reply while
 // it should be backing off. Replies that were created before the node's latest campaign are
 // ignored. They are recognized by an older ballot, or by being sent at the same instant as the
-// campaign.
-func (w *PreferredBackoff) CheckReply(seat core.Seat, now core.Time, period time.Duration, m *core.HeartbeatReply) *Violation {
+// campaign. stable is the configured wait before any ballot has failed.
+func (w *PreferredBackoff) CheckReply(seat core.Seat, now core.Time, stable time.Duration,
+	m *core.HeartbeatReply) *Violation {
 	s := &w[seat]
-	if since := now.Sub(s.last); m.WantsToLead && s.failures > 0 && since > 0 && !m.B.Less(s.ballot) && since < 2*period<<min(s.failures, maxBackoffShift) {
-		return Violated("liveness", "n%d requested leadership %s after its last ballot, which is too soon after %d failed ballots with a lease period of %s", seat, since, s.failures, period)
+	since := now.Sub(s.last)
+	wait := stable << min(s.failures, maxBackoffShift)
+	if m.WantsToLead && s.failures > 0 && since > 0 && !m.B.Less(s.ballot) && since < wait {
+		return Violated("liveness", "n%d requested leadership %s after its last ballot, but must wait %s after "+
+			"%d failed ballots", seat, since, wait, s.failures)
 	}
 	return nil
 }
