@@ -11,23 +11,30 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// A snapshot has been installed and the log is about to restart after it, when a sync in flight
-// fails. The process stops with that error and starts no further jobs.
-func TestReplica_AFailedSyncStartsNoInstallOfTheLog(t *testing.T) {
-	b := newBench(t, 1)
-	m := b.elect()
-	b.hold[m] = true
-	b.nodes[m].Submit(Request{Update: []byte("v"), Tag: "tag"})
-	b.until("a sync", func() bool { return len(b.jobs[m]) > 0 })
-	b.nodes[m].installer.logBase = 1
-	b.disks[m].FailSync(1)
-	for _, j := range b.jobs[m] {
-		j.Run()
-		b.nodes[m].Finish(b.now, j)
+// The log is about to be replaced when a sync in flight fails. The process stops with that error and starts no
+// further jobs.
+func TestReplica_AFailedSyncStartsNoReplacementOfTheLog(t *testing.T) {
+	for name, replace := range map[string]func(*Replica, core.Time){
+		"after a snapshot": func(r *Replica, _ core.Time) { r.installer.logBase = 1 },
+		"by a repair":      func(r *Replica, now core.Time) { r.repair.log.noteDamage(now, errors.New("damage"), true) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newBench(t, 1)
+			m := b.elect()
+			b.hold[m] = true
+			b.nodes[m].Submit(Request{Update: []byte("v"), Tag: "tag"})
+			b.until("a sync", func() bool { return len(b.jobs[m]) > 0 })
+			replace(b.nodes[m], b.now)
+			b.disks[m].FailSync(1)
+			for _, j := range b.jobs[m] {
+				j.Run()
+				b.nodes[m].Finish(b.now, j)
+			}
+			out := b.nodes[m].Flush(b.now)
+			require.ErrorContains(t, out.Fatal, "could not be made durable")
+			require.Empty(t, out.Jobs)
+		})
 	}
-	out := b.nodes[m].Flush(b.now)
-	require.ErrorContains(t, out.Fatal, "could not be made durable")
-	require.Empty(t, out.Jobs)
 }
 
 // If it restarted at once, it would win the election and fail again, indefinitely.
