@@ -61,6 +61,7 @@ var (
 	BugSameIDAgain         = bug("same-id-again", "test TestRejoin_EveryVoterInTurnVotesAgainWithANewDisk", "", "a new disk is given the member ID of the disk that it replaces")
 	BugLearnerCounted      = bug("learner-counted", "test TestRejoin_ANewDiskIsNotCountedBeforeItsPromotion", "", "a learner that has caught up counts towards quorums before it becomes a voter")
 	BugRulesTooSoon        = bug("rules-too-soon", "test TestBoundary_EndsBallotAndLeaseInTheStepThatChoosesIt", "", "a membership change takes effect after one pipeline window, although waivers can be proposed beyond it")
+	BugSecondWaiverSkipped = bug("second-waiver-skipped", "seed 28", "liveness", "a waiver is not proposed while the end of an earlier one waits for the lost datacentre")
 	BugChangeAtOnce        = bug("change-at-once", "test TestBoundary_EndsBallotAndLeaseInTheStepThatChoosesIt", "", "a membership change takes effect at the next instance")
 	BugBallotGoesOn        = bug("ballot-goes-on", "test TestBoundary_EndsBallotAndLeaseInTheStepThatChoosesIt", "", "a master keeps its ballot across an epoch boundary")
 	BugLeaseGoesOn         = bug("lease-goes-on", "test TestBoundary_EndsBallotAndLeaseInTheStepThatChoosesIt", "", "a master serves reads in a new epoch with the lease granted by the previous voters")
@@ -172,6 +173,7 @@ var (
 	BugReadIndexAnyOrigin      = bug("read-index-any-origin", "seed 190000000000002", "spec-step", "a restarted node uses a read index that was sent to its previous process")
 	BugRefusalAnyOrigin        = bug("refusal-any-origin", "seed 190000000000012", "exactly-once", "a restarted node fails an update because the master refused an update of its previous process")
 	BugQueryAnyOrigin          = bug("query-any-origin", "seed 190000000000008", "client-leases", "a restarted node responds to a keep-alive with a result that was sent to its previous process")
+	BugRegrantKeepsDeadline    = bug("regrant-keeps-deadline", "seed 190000000000001", "client-leases", "a lease that is revoked and granted again in one batch keeps its old deadline")
 	BugMasterReadsBehind       = bug("master-reads-behind", "seed 130000000000016", "one-lease-holder,linearizable", "the master serves reads before it has applied an update that a follower has acknowledged")
 	BugReadsDuringReplay       = bug("reads-during-replay", "seed 130000000000015", "fresh-reads", "a restarted node serves reads while it replays its log")
 	BugReplayEndsAtContact     = bug("replay-ends-at-contact", "seed 8", "reads-after-restart", "a restarted node serves reads once it has applied the commit index that a master has announced")
@@ -195,6 +197,7 @@ var (
 	BugRolesNotInSnapshot   = bug("roles-not-in-snapshot", "seed 54", "same-state", "a snapshot contains the keys but not the users")
 	BugFirstStepDecides     = bug("first-step-decides", "seed 158", "linearizable", "only the first step of a sequence is checked for permission")
 	BugLowerEndDecides      = bug("lower-end-decides", "seed 140000000000001", "linearizable", "only the lowest key of a range is checked for permission")
+	BugPrefixEndIncluded    = bug("prefix-end-included", "seed 140000000000060", "linearizable", "a role on a prefix permits a range that includes the first key after that prefix")
 	BugLastAdminGoes        = bug("last-admin-goes", "seed 63", "linearizable", "the last admin can be removed or lose the admin role")
 
 	// The MVCC store and its etcd-style leases.
@@ -291,6 +294,8 @@ var (
 	BugResponsesForOnePort       = bug("responses-for-one-port", "server", "", "the event loop drops the responses for the native port from a batch that starts with a response for another port")
 	BugProcessIDFromName         = bug("process-id-from-name", "server", "", "a restarted node reuses its process ID, so the master takes its forwarded updates for duplicates")
 	BugRejoinWithoutMajority     = bug("rejoin-without-majority", "server", "", "a node gives up its unreadable files once a master responds, although the lease of that master may depend on them")
+	BugConfirmationKept          = bug("confirmation-kept", "server", "", "a native connection relies on an old confirmation of the master for reads that arrive later")
+	BugWatchOutlivesToken        = bug("watch-outlives-token", "server", "", "a native watch continues after the token of its connection has been removed")
 
 	// Determinism of the simulator.
 	BugMapRange = bug("map-range", "fuzz smoke:1 --seeds 20 --again 1 --out=", "deterministic", "the simulator processes a node's inputs in map iteration order")
