@@ -123,9 +123,7 @@ func (l *liveness) extendDeadline() bool {
 
 // obstruction returns the time by which a permanently faulty or diverged node may delay recovery.
 func (l *liveness) obstruction() (more int64) {
-	// Divergence is detected only at the next checkpoint, which cannot start until the current one
-	// has finished.
-	if l.Obstructed || l.W.Budget.Diverged() != 0 {
+	if l.Obstructed {
 		more += recoveryTime(l.W)
 	}
 	if l.lagBackoff > 0 {
@@ -148,6 +146,9 @@ func (l *liveness) noteCampaign(n *node) {
 // a node can do so in two ways. As a snapshot source, it keeps the receiver from contacting other
 // peers. As master, it prevents an election for as long as its heartbeats reach a quorum.
 func (l *liveness) observeExcluded() {
+	// Divergence is detected only at the next checkpoint, which cannot start until the current one
+	// has finished. The repair may then end just before the deadline.
+	l.Obstructed = l.Obstructed || l.W.Budget.Diverged() != 0
 	for _, n := range l.required() {
 		from := l.W.Nodes[n.snapshots.source.From]
 		l.Obstructed = l.Obstructed || (from.Excluded || from.Diverged) && n.Up && n.Replica.Status(n.Clk.At(l.W.Now)).Install.Running

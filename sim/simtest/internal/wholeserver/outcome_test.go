@@ -35,7 +35,7 @@ var requiredErrors = []string{
 	rpctypes.ErrCompacted.Error(),
 	rpctypes.ErrFutureRev.Error(),
 	client.ErrOutcomeUnknown.Error(),
-	client.ErrUnavailable.Error(),
+	client.ErrNoMaster.Error(),
 	client.ErrLimit.Error(),
 	client.ErrDenied.Error(),
 }
