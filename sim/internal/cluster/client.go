@@ -307,6 +307,7 @@ func (n *Node) request(e *Event) {
 	w := n.W
 	r := e.Req
 	r.afterVerdict = n.isRefuted()
+	r.Mismatches = n.Mismatches()
 	if r.AnyNode {
 		r.arrivedAt(n)
 	}
@@ -550,7 +551,8 @@ func (n *Node) Reply(r *Request, o outcome) {
 	r.Truth = n.Truth
 	// A follower only relays the master's result of a leader query.
 	fromStore := o == Success && r.Admin == nil && (r.LeaderQuery == nil || n.IsMaster || !r.afterVerdict)
-	if fromStore && r.afterVerdict && n.isRefuted() {
+	// A request that has waited for the end of one dispute may be in flight when the next one begins.
+	if fromStore && r.afterVerdict && n.isRefuted() && r.Mismatches == n.Mismatches() {
 		w.Fail("same-state", "n%d served a request after it had found that its digest differs: %s", n.Seat, r)
 	}
 	if fromStore && w.Exceptions.Waive(exception.DivergedState, n.mayHaveDiverged(r)) {

@@ -106,15 +106,19 @@ func (n *Node) InheritDivergence(marked bool) {
 
 // DisputeUndecidable reports whether a store has diverged, and too few correct stores count in the comparison
 // of digests to outvote it. A permanently faulty node may be unable to take part. The cluster must then wait
-// for an operator.
+// for an operator. The dispute also remains if the diverged store is lost together with its node's vote, because
+// the peers cannot know that it was the wrong one.
 func (w *World) DisputeUndecidable() bool {
 	out := w.Budget.Unavailable()
+	lost := out != 0 && w.Counts[config.FaultDiverge] > 0
+	disputed := w.Budget.Diverged() != 0
 	for _, n := range w.Nodes {
+		disputed = disputed || lost && n.IsRunning() && n.Status().Verdict == core.VerdictUnverified
 		if n.Excluded || n.Machine != nil && n.Machine.UnverifiedCopy() {
 			out = out.With(n.Seat)
 		}
 	}
-	return w.Budget.Diverged() != 0 && !w.Budget.Viable(out)
+	return disputed && !w.Budget.Viable(out)
 }
 
 // RecheckDivergence updates n.Diverged after a restart. The recovered store may be correct again,

@@ -39,7 +39,6 @@ func (r *Request) arrivedAt(n *Node) {
 	r.Visible = n.Truth.Serving.Published
 	r.Truth = n.Truth
 	r.sentTo = core.Ballot{}
-	r.Mismatches = n.Mismatches()
 }
 
 // Mismatches returns how often the node's process has found that its digest differs from a peer's.

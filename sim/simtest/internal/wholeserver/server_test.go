@@ -42,6 +42,8 @@ const (
 	admin = "root"
 	app   = "app"   // may write the keys under appPrefix
 	guest = "guest" // may at times read the keys under dataPrefix
+	// plaintextNode also accepts clients without TLS. Only those can use a token on the native port.
+	plaintextNode = "n1"
 	// loggedIn stands for a client without a certificate, whose calls carry the token of the user app.
 	loggedIn = "logged in"
 )
@@ -76,7 +78,8 @@ func newTest(t *testing.T) (simtest.Config, func(*testing.T, *simtest.Cluster)) 
 	ca := newAuthority(t)
 	configure := func(cfg *server.Config) {
 		etcdsim.EnablePort(cfg)
-		cfg.TLS = server.TLS{Paths: certs.Paths{CA: ca.CAPath(), Cert: ca.CertPath(cfg.Name), Key: ca.KeyPath(cfg.Name)}, Service: true, ValidateService: true}
+		paths := certs.Paths{CA: ca.CAPath(), Cert: ca.CertPath(cfg.Name), Key: ca.KeyPath(cfg.Name)}
+		cfg.TLS = server.TLS{Paths: paths, Service: true, ValidateService: true, Optional: cfg.Name == plaintextNode}
 		cfg.InitialAdmin = admin
 		// These times are shorter than their defaults, so that they pass within one seed.
 		cfg.EtcdProgress = progressPeriod

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -76,7 +77,11 @@ func (w *world) startTokenWatcher() {
 		if err != nil {
 			return
 		}
-		watcher := a.native(loggedIn, func(cfg *client.Config) { cfg.Token = token })
+		watcher := w.c.Client(func(cfg *client.Config) {
+			cfg.Token = token
+			cfg.TLS = nil
+			cfg.Nodes = slices.DeleteFunc(cfg.Nodes, func(n client.Node) bool { return n.Name != plaintextNode })
+		})
 		defer watcher.Close()
 		begin := w.host.Now()
 		replaced := false
