@@ -302,6 +302,7 @@ func TestMVCC_DamageIsNeverServedOrBuiltOn(t *testing.T) {
 		s, err := Open(Options{Disk: damaged, Path: "node.db"})
 		if err != nil {
 			require.ErrorIs(t, err, tree.ErrDamaged)
+			require.ErrorContains(t, err, "node.db")
 			refused++
 			continue
 		}

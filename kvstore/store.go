@@ -211,7 +211,7 @@ func Open(opts Options) (*Store, error) {
 		return openDamaged(opts, err)
 	}
 	if err := s.load(t); err != nil {
-		return openDamaged(opts, errors.Join(err, t.Close()))
+		return openDamaged(opts, fmt.Errorf("%s: %w", opts.Path, errors.Join(err, t.Close())))
 	}
 	return s, nil
 }

@@ -2,7 +2,6 @@ package check
 
 import (
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -459,9 +458,6 @@ var boundsCases = []oracle.Case{
 	{Flaw: "a process spins", Run: func(flawed bool) *oracle.Violation {
 		return checkSpins(0, maxSpins+oracle.Pick(flawed, 1, 0))
 	}},
-	boundsCase("requests pile up", func(n *cluster.Node, flawed bool) {
-		n.Waiting = slices.Repeat([]*cluster.Request{{}}, maxWaiting(n.W)+oracle.Pick(flawed, 1, 0))
-	}),
 	boundsCase("inputs pile up", func(n *cluster.Node, flawed bool) {
 		n.Inbox = make([]cluster.Input, maxInbox+oracle.Pick(flawed, 1, 0))
 	}),

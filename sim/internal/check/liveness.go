@@ -29,6 +29,7 @@ type liveness struct {
 	from     int64 // simulated time at which the last fault ended
 	Deadline int64 // simulated time by which the cluster must recover
 	extended bool  // the deadline has already been extended
+	backlog  int   // length of the master's queue when it last extended the deadline
 	// excusedFrom is the time after which the extension of the deadline is only due to a faulty peer.
 	excusedFrom int64
 	Obstructed  bool // a permanently faulty or diverged node has delayed recovery
@@ -119,6 +120,23 @@ func (l *liveness) extendDeadline() bool {
 	l.Deadline = l.excusedFrom + obstruction
 	l.extended = true
 	return true
+}
+
+// awaitsBacklog extends the deadline while the master works off the updates that its clients have abandoned. That
+// queue must be shorter at each further extension.
+func (l *liveness) awaitsBacklog() bool {
+	for _, n := range l.required() {
+		if !n.Leads() {
+			continue
+		}
+		queued := n.Status().Queued
+		if queued > 0 && (l.backlog == 0 || queued < l.backlog) {
+			l.backlog = queued
+			l.Deadline = l.W.Now + recoveryTime(l.W)
+			return true
+		}
+	}
+	return false
 }
 
 // obstruction returns the time by which a permanently faulty or diverged node may delay recovery.
@@ -228,7 +246,8 @@ func (l *liveness) Probe() {
 	l.leaseTTL = max(l.leaseTTL, w.Truth.ClientLeases.LongestTTL())
 	missing := l.missing()
 	stalled := l.silentlyStalled()
-	if l.acked && missing == "" && stalled == "" && l.idle() && !l.hasOldJobs() && w.Now > w.Net.LateUntil {
+	if l.acked && missing == "" && stalled == "" && l.idle() && !l.hasOldJobs() && w.Now > w.Net.LateUntil &&
+		!w.DisputeUndecidable() {
 		if l.awaitsArchive() {
 			l.Deadline = max(l.Deadline, w.Now+recoveryTime(w)) // the archiver keeps proposing entries
 			l.W.ScheduleProbe()
@@ -240,7 +259,7 @@ func (l *liveness) Probe() {
 		l.W.ScheduleProbe()
 		return
 	}
-	if w.Now > l.Deadline && !l.extendDeadline() {
+	if w.Now > l.Deadline && !l.awaitsBacklog() && !l.extendDeadline() {
 		l.expired(missing, stalled)
 		return
 	}

@@ -171,7 +171,11 @@ var passwords = []string{"correct horse", "battery staple"}
 // password. Each change ends the earlier logins, even if the password stays the same.
 func (w *world) startLogin() {
 	root := w.newActor("password admin").raw(admin)
-	w.c.Setup(func() { require.NoError(w.t, root.try(root.setPassword)) })
+	w.c.Setup(func() {
+		ctx, cancel := context.WithTimeout(w.working, 4*leasePeriod+root.upTo(leasePeriod)) // try may give up at once
+		defer cancel()
+		require.NoError(w.t, root.setPassword(ctx))
+	})
 	root.repeat(2*leasePeriod, func() { _ = root.call(root.setPassword) })
 
 	a := w.newActor("password user")
