@@ -16,8 +16,20 @@ import (
 // logTimeState is the state of the check log-time.
 type logTimeState struct {
 	// blind is true once a node has had nothing to compare its clock with. Either the log had no timestamp while the
-	// wrong clock was behind, or the monotonic clock of a single voter has stood still.
+	// wrong clock was behind, or the monotonic clock of a single voter has stood still, or a node that had just started
+	// has received a very old estimate while one clock was wrong.
 	blind bool
+}
+
+// noteEstimate records whether the node takes its first time from a master's message that is over a minute old.
+// Only two clocks that agree can correct such an error.
+func (n *node) noteEstimate(env *core.Envelope) {
+	kind := env.Msg.Kind()
+	isEstimate := env.Clock != 0 && (kind == core.KindRenew || kind == core.KindReportReply)
+	if isEstimate && n.W.WallClocks.Wrong != nil && core.WallTimeOf(n.W.TrueTime()).Sub(env.Clock) > time.Minute &&
+		n.Status().Clock.LogTime == 0 {
+		n.checker.logTime.blind = true
+	}
 }
 
 // timestampBounds returns the timestamps that are acceptable for a value that the node proposes now.

@@ -21,7 +21,7 @@ var (
 		Checks: []string{"log-time"},
 		Rule:   "A timestamp is near the true time. It must still lie within the errors that the clocks have had.",
 		Period: "A run with the option drift. Otherwise the rest of the run, once all clocks are wrong or a node has had " +
-			"no other clock to compare with.",
+			"no other clock to compare with, or has started with a message that was over a minute old.",
 		Reason: "Only a majority of correct clocks, or the time of the log, can reveal a wrong clock.",
 	})
 )
@@ -154,8 +154,9 @@ var (
 		Name:   "diverged-majority",
 		Checks: []string{"same-state", "liveness"},
 		Rule:   "The cluster repairs a diverged store. The run ends instead.",
-		Period: "At the deadline for recovery, if the correct stores form no quorum without unverified copies. Earlier " +
-			"only if every voter has the diverged state, or if a run with older binaries has not marked its copy.",
+		Period: "At the deadline for recovery, if the correct stores form no quorum without unverified copies, even " +
+			"if the diverged store has been lost. Earlier only if every voter has the diverged state, or if a run " +
+			"with older binaries has not marked its copy.",
 		Reason: "A store and its copy are no evidence against a third store, so the nodes stop and wait for an operator.",
 	})
 	DiscardedStore = define(Exception{
