@@ -136,10 +136,12 @@ func (p *repair) due(now core.Time) core.Time {
 	return min(p.handOverDue(), p.log.due(now), p.store.due(now), p.log.reopenForEntryDue())
 }
 
+func (p *repair) canCheckpoint() bool { return !p.r.rebuilding && !p.store.readOnly }
+
 // requestCheckpoint requests that both checkpoints include the applied state, if the store can
 // still be written.
 func (p *repair) requestCheckpoint() {
-	if !p.r.rebuilding && !p.store.readOnly && !p.awaitsCheckpoint() {
+	if p.canCheckpoint() && !p.awaitsCheckpoint() {
 		p.r.admin.requestCheckpoint(checkpointWait{both: true, forRepair: true})
 	}
 }

@@ -213,7 +213,9 @@ func (s *storeRepair) replacementFailed(now core.Time, err error) {
 	s.r.installer.abandon(now, withoutAdvice(err))
 	s.r.discarder.noteWrite(now, forSnapshot, err)
 	s.failure = withoutAdvice(err)
-	if !rulesOutSource(err) {
+	// Without a new checkpoint, every later copy would be too old for the log as well.
+	staysTooOld := !s.r.repair.canCheckpoint() && errors.Is(err, errLogMovedOn)
+	if !rulesOutSource(err) && !staysTooOld {
 		s.checkpointed = false
 		s.retryAt = now.Add(s.r.cfg.Core.LeasePeriod)
 		return

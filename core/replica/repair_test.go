@@ -142,6 +142,22 @@ func TestRepair_AnUnreadableSectorAboveASnapshotIsWrittenAgain(t *testing.T) {
 	require.Equal(t, []string{"above", "after"}, b.sms[f].Updates[3:])
 }
 
+func TestRepair_ACopyThatIsTooOldIsRepeatedOnlyIfANewCheckpointIsPossible(t *testing.T) {
+	for _, c := range []struct {
+		readOnly, rebuilding bool
+		next                 repairSource
+	}{{next: fromCopy}, {readOnly: true, next: fromLog}, {rebuilding: true, next: fromLog}} {
+		b := newBench(t, 3)
+		r := b.nodes[b.elect()]
+		r.rebuilding = c.rebuilding
+		s := &r.repair.store
+		s.noteDamage(b.now, errors.New("damage"), false)
+		s.readOnly = c.readOnly
+		s.replacementFailed(b.now, errLogMovedOn)
+		require.Equal(t, c.next, s.source, "%+v", c)
+	}
+}
+
 func TestRepair_DamageThatIsFoundAtTheStartIsCounted(t *testing.T) {
 	b := newBench(t, 3, uncached)
 	m := b.elect()

@@ -23,7 +23,8 @@ func listChecks(cmd *cobra.Command, _ []string) error {
 	out := cmd.OutOrStdout()
 	for _, c := range check.All() {
 		if asJSON(cmd) {
-			fields := map[string]string{"check": c.ID, "class": c.Class.String(), "summary": c.Summary, "source": "sim/" + c.Source}
+			fields := map[string]string{"check": c.ID, "class": c.Class.String(), "summary": c.Summary,
+				"source": "sim/" + c.Source}
 			if err := printJSON(out, fields); err != nil {
 				return err
 			}

@@ -181,7 +181,8 @@ func (m *mergedSummary) failedCases() []junitCase {
 		cases = append(cases, junitCase{Class: classOf(g.Check).String(), Name: g.Check + ": " + g.Pattern,
 			Failure: &junitFailure{Kind: g.Check,
 				Message: g.Check + ": " + firstLine(g.Text),
-				Text:    fmt.Sprintf("%s\nfailed runs (%d): %s\n%s", g.Text, g.Count, strings.Join(g.Runs, " "), g.Replay)}})
+				Text: fmt.Sprintf("%s\nfailed runs (%d): %s\n%s", g.Text, g.Count, strings.Join(g.Runs, " "),
+					g.Replay)}})
 	}
 	for _, text := range m.Errors {
 		cases = append(cases, junitCase{Name: "reports: " + firstLine(text),

@@ -103,7 +103,8 @@ func exitForCheck(id string) exitError {
 	if id == "deterministic" {
 		return exitDeterminism
 	}
-	return [...]exitError{check.Safety: exitSafety, check.Liveness: exitLiveness, check.Performance: exitPerformance}[classOf(id)]
+	return [...]exitError{check.Safety: exitSafety, check.Liveness: exitLiveness,
+		check.Performance: exitPerformance}[classOf(id)]
 }
 
 // outcome is the JSON representation of a run's result.

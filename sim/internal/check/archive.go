@@ -197,5 +197,6 @@ func (n *node) checkNewTimeline(name string) *oracle.Violation {
 		keepers = append(keepers, logKeeper{Seat: peer.Seat, MayLack: installed || behind, Unanswered: read.unanswered,
 			LostData: n.W.Opts.HoldBytes > 0 || peer.Corrupted || peer.DiskChanges > 0 || peer.Fills > 0})
 	}
-	return n.W.Unless(checkArchiveGap(n.Seat, previous, keepers, n.W.Exceptions), exception.DamagedArchive, a.damagedThrough > 0)
+	return n.W.Unless(checkArchiveGap(n.Seat, previous, keepers, n.W.Exceptions), exception.DamagedArchive,
+		a.damagedThrough > 0)
 }

@@ -246,7 +246,8 @@ func (h *archivedTimeline) spansFrom(backups []archivedBackup) (spans []instance
 
 // HasVerifiedBackup reports whether h has a full backup of instance i or later that was verified.
 func (h *archivedTimeline) HasVerifiedBackup(i core.Instance) bool {
-	return slices.ContainsFunc(h.backups, func(b archivedBackup) bool { return b.verified && !b.damaged && b.instance >= i })
+	return slices.ContainsFunc(h.backups,
+		func(b archivedBackup) bool { return b.verified && !b.damaged && b.instance >= i })
 }
 
 // HasVerifiedBackup is like archivedTimeline.HasVerifiedBackup, but for all timelines.

@@ -40,7 +40,8 @@ func (a *archiveRecord) checkRange(who string, r core.ArchiveRange,
 	if h == nil {
 		return oracle.Violated("archive-restores", "%s advertises history %d, which does not exist", who, r.Timeline)
 	}
-	if i, missing := lastMissing(instanceSpan{r.From.Instance, r.To.Instance}, restorable(h)); missing && !a.excusesPoint(h, i) {
+	if i, missing := lastMissing(instanceSpan{r.From.Instance, r.To.Instance}, restorable(h)); missing &&
+		!a.excusesPoint(h, i) {
 		return oracle.Violated("archive-restores", "%s advertises the instances %d to %d of history %d, but the objects for instance %d are missing",
 			who, r.From.Instance, r.To.Instance, r.Timeline, i)
 	}
@@ -60,7 +61,8 @@ func (a *archiveRecord) CheckCatalog() (*archive.Catalog, *oracle.Violation) {
 		return nil, oracle.Violated("archive-restores", "the catalog cannot be read: %v", err)
 	}
 	if len(c.Damage) > 0 && !a.excusesDamage() {
-		return nil, oracle.Violated("archive-restores", "the catalog of an archive that nobody has damaged reports: %v", c.Damage[0])
+		return nil, oracle.Violated("archive-restores",
+			"the catalog of an archive that nobody has damaged reports: %v", c.Damage[0])
 	}
 	point := func(p archive.Point) core.ArchivePoint {
 		return core.ArchivePoint{Instance: p.Instance, Time: p.Clock.Time}
@@ -131,7 +133,8 @@ func (a *archiveRecord) restoreFailed(timeline int, i core.Instance, what string
 	if a.excusesPoint(a.Timeline(timeline), i) {
 		return nil
 	}
-	return oracle.Violated("archive-restores", "instance %d of history %d is advertised, but %s: %v", i, timeline, what, err)
+	return oracle.Violated("archive-restores", "instance %d of history %d is advertised, but %s: %v", i, timeline,
+		what, err)
 }
 
 // CheckFounding is like CheckRestore, but runs the code of "arakoon restore", which founds a new cluster.

@@ -76,7 +76,8 @@ func look(call, end int64, i core.Instance, key string, found bool) model.Op {
 
 // checked runs both checkers, with a set of "a" chosen at instance 1 and a set of "b" at 2.
 func checked(ops ...model.Op) *oracle.Violation {
-	return checkHistory(model.Checker{}, ops, oracle.ChosenValues(oracle.Set("a"), oracle.Set("b")).Order(), true, new(cluster.Stats))
+	return checkHistory(model.Checker{}, ops, oracle.ChosenValues(oracle.Set("a"), oracle.Set("b")).Order(), true,
+		new(cluster.Stats))
 }
 
 var historyCases = []oracle.Case{
@@ -91,7 +92,8 @@ var historyCases = []oracle.Case{
 	{Flaw: "a weak read of a state that never was", Run: func(flawed bool) *oracle.Violation {
 		weak := look(0, 4, 1, "b", flawed)
 		weak.Weak = true
-		return checkHistory(model.Checker{}, []model.Op{weak}, oracle.ChosenValues(oracle.Set("a"), oracle.Set("b")).Order(), false, new(cluster.Stats))
+		return checkHistory(model.Checker{}, []model.Op{weak},
+			oracle.ChosenValues(oracle.Set("a"), oracle.Set("b")).Order(), false, new(cluster.Stats))
 	}},
 	{Flaw: "a stale read", Run: func(flawed bool) *oracle.Violation {
 		return checked(put(0, 4, 1, "a"), put(0, 4, 2, "b"), look(5, 6, oracle.Pick(flawed, core.Instance(1), 2), "b", !flawed))
@@ -400,7 +402,8 @@ var determinismCases = []oracle.Case{
 var exclusiveJobCases = []oracle.Case{
 	{Flaw: "two jobs sync the log", Run: func(flawed bool) *oracle.Violation {
 		second := oracle.Pick(flawed, replica.JobSync, replica.JobApply)
-		return checkJobConcurrency(0, []*cluster.RunningJob{{Job: &replica.Job{Kind: replica.JobSync}}, {Job: &replica.Job{Kind: second}}})
+		return checkJobConcurrency(0,
+			[]*cluster.RunningJob{{Job: &replica.Job{Kind: replica.JobSync}}, {Job: &replica.Job{Kind: second}}})
 	}},
 	{Flaw: "a process that must end begins to sync its log", Run: func(flawed bool) *oracle.Violation {
 		return checkNoWritesAfterFatal(0, []*replica.Job{{Kind: oracle.Pick(flawed, replica.JobSync, replica.JobImport)}})

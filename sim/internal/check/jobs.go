@@ -18,7 +18,8 @@ func checkJobConcurrency(seat core.Seat, jobs []*cluster.RunningJob) *oracle.Vio
 		k := r.Job.Kind
 		out[k]++
 		if out[k] > maxConcurrent(k) {
-			return oracle.Violated("exclusive-jobs", "n%d is running %d %s jobs concurrently, but the limit is %d", seat, out[k], k, maxConcurrent(k))
+			return oracle.Violated("exclusive-jobs", "n%d is running %d %s jobs concurrently, but the limit is %d",
+				seat, out[k], k, maxConcurrent(k))
 		}
 	}
 	return nil
@@ -27,7 +28,8 @@ func checkJobConcurrency(seat core.Seat, jobs []*cluster.RunningJob) *oracle.Vio
 // checkImportExclusive checks that a snapshot import ran in isolation. The import job r must not
 // overlap with any job that uses the state machine or writes to the log.
 func checkImportExclusive(seat core.Seat, r *cluster.RunningJob) *oracle.Violation {
-	for _, k := range []replica.JobKind{replica.JobSync, replica.JobApply, replica.JobCheckpoint, replica.JobExport, replica.JobScrub} {
+	for _, k := range []replica.JobKind{replica.JobSync, replica.JobApply, replica.JobCheckpoint, replica.JobExport,
+		replica.JobScrub} {
 		if r.Overlapped[k] {
 			return oracle.Violated("exclusive-jobs", "n%d installed a snapshot concurrently with a job of kind %s", seat, k)
 		}

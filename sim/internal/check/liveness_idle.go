@@ -93,6 +93,9 @@ func (l *liveness) checkQuiescence() bool {
 	begun := (processStarts(w) - c.starts) * 2 * uint64(len(w.Nodes)-1)
 	archiving := archiveMessages(w, took, w.Truth.Log.Prefix-c.chosen)
 	periodic := heartbeats(w, took)*2 + preVotes(w, took) + progressReports(w, took)
+	if w.Opts.LongTTL > 0 { // the master logs the passing of time while a client lease exists
+		periodic += 4 * uint64(w.Truth.Log.Prefix-c.chosen) * uint64(len(w.Nodes)-1)
+	}
 	w.Report(checkIdleMessages(w.Stats.Messages-c.messages, periodic+begun+archiving+idleMessages*uint64(len(w.Nodes))))
 	return true
 }
@@ -207,7 +210,8 @@ func shortestPeriod(w *cluster.World) int64 {
 // checkIdleElections checks that an idle cluster started at most limit election campaigns.
 func checkIdleElections(campaigns, limit uint64) *oracle.Violation {
 	if campaigns > limit {
-		return oracle.Violated("bounded-resources", "an idle cluster started %d election campaigns in %d lease periods, but the limit is %d",
+		return oracle.Violated("bounded-resources",
+			"an idle cluster started %d election campaigns in %d lease periods, but the limit is %d",
 			campaigns, idlePeriods, limit)
 	}
 	return nil
@@ -216,7 +220,8 @@ func checkIdleElections(campaigns, limit uint64) *oracle.Violation {
 // checkIdleMessages checks that an idle cluster sent at most limit messages.
 func checkIdleMessages(messages, limit uint64) *oracle.Violation {
 	if messages > limit {
-		return oracle.Violated("bounded-resources", "an idle cluster sent %d messages in %d lease periods, but the limit is %d",
+		return oracle.Violated("bounded-resources",
+			"an idle cluster sent %d messages in %d lease periods, but the limit is %d",
 			messages, idlePeriods, limit)
 	}
 	return nil
@@ -225,7 +230,8 @@ func checkIdleMessages(messages, limit uint64) *oracle.Violation {
 // checkIdleSyncs checks that an idle cluster synced its logs at most limit times.
 func checkIdleSyncs(syncs, limit uint64) *oracle.Violation {
 	if syncs > limit {
-		return oracle.Violated("bounded-resources", "an idle cluster synced its logs %d times in %d lease periods, but the limit is %d",
+		return oracle.Violated("bounded-resources",
+			"an idle cluster synced its logs %d times in %d lease periods, but the limit is %d",
 			syncs, idlePeriods/2, limit)
 	}
 	return nil

@@ -99,7 +99,8 @@ func (n *node) checkRetention() *oracle.Violation {
 		}
 	}
 	faulty = faulty || n.Ledger.VoidedIn == segments[len(segments)-1].Number
-	if spare >= n.W.Opts.Retain && spareBytes >= int64(n.W.Opts.RetainBytes) && !n.W.Exceptions.Waive(exception.KeptFiles, faulty) {
+	if spare >= n.W.Opts.Retain && spareBytes >= int64(n.W.Opts.RetainBytes) &&
+		!n.W.Exceptions.Waive(exception.KeptFiles, faulty) {
 		return oracle.Violated("bounded-resources", "n%d is idle but retains log segment %d, which ends at instance %d: the log is needed from instance %d, the retention is %d entries, and later segments hold %d unneeded entries",
 			n.Seat, segments[0].Number, segments[0].Top, keep, n.W.Opts.Retain, spare)
 	}

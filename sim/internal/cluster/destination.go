@@ -78,11 +78,13 @@ func (d *Destination) slot(slot uint32) {
 func (d *Destination) drawDamage(slot uint32) {
 	w := d.w
 	id := choice.Identity{N: slot}
-	c := w.Choose(id, choice.DecideDestinationDamage, choice.Odds{PPM: w.Opts.Rates[config.FaultDestinationDamage], Outcomes: OffsetSteps})
+	c := w.Choose(id, choice.DecideDestinationDamage,
+		choice.Odds{PPM: w.Opts.Rates[config.FaultDestinationDamage], Outcomes: OffsetSteps})
 	if c == 0 {
 		return
 	}
-	names := slices.DeleteFunc(slices.Sorted(maps.Keys(d.objects)), func(name string) bool { return name == archive.MarkerName })
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(d.objects)),
+		func(name string) bool { return name == archive.MarkerName })
 	if len(names) == 0 {
 		w.noEffect(id, choice.DecideDestinationDamage, "the archive is empty")
 		return

@@ -20,9 +20,11 @@ func (n *Node) armIOError(id choice.Identity) {
 	if w.Healed {
 		return
 	}
-	n.ioErrorIn = w.Choose(id, choice.DecideIOError, choice.Odds{PPM: w.Opts.Rates[config.FaultIOError], Outcomes: maxFailingOp})
+	n.ioErrorIn = w.Choose(id, choice.DecideIOError,
+		choice.Odds{PPM: w.Opts.Rates[config.FaultIOError], Outcomes: maxFailingOp})
 	if n.ioErrorIn > 0 {
-		n.ioErrorCause = w.noEffect(id, choice.DecideIOError, "the job has fewer operations, or the fault budget does not allow it")
+		n.ioErrorCause = w.noEffect(id, choice.DecideIOError,
+			"the job has fewer operations, or the fault budget does not allow it")
 	}
 }
 

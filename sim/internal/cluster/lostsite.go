@@ -41,7 +41,8 @@ func (w *World) loseSite() {
 		return
 	}
 	w.lostSite = lostSite{name: w.Opts.Datacentre(core.Seat(c - 1))}
-	w.lostSite.mistake = w.Choose(choice.Identity{N: w.siteLossDraws}, choice.DecideMistake, choice.Odds{PPM: 500_000, Outcomes: 1}) != 0
+	w.lostSite.mistake = w.Choose(choice.Identity{N: w.siteLossDraws}, choice.DecideMistake,
+		choice.Odds{PPM: 500_000, Outcomes: 1}) != 0
 	w.TraceCluster(trace.Fault, -1, "%s is permanently lost", w.lostSite.name)
 	w.Counts[config.FaultLoseSite]++
 	for _, n := range w.Nodes {

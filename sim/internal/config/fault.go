@@ -334,8 +334,9 @@ var classes = [faultEnd]FaultClass{
 		Purpose: "a node acts on a message before it has checked the sender", PPM: []int{0}}, // enabled with FaultRemove
 	FaultIOError: {Name: "io-error", Family: familyDisk, Description: "one disk operation of a job or of a start fails",
 		Purpose: "an operation fails that succeeds when it is repeated", PPM: []int{0, 0, 0, 0, 2_000}},
-	FaultDestinationDamage: {Name: "dest-damage", Family: familyDestination, Description: "an object of the archive is corrupted or deleted",
-		Purpose: "the archive must become restorable again by itself", PPM: []int{0, 0, 100_000}},
+	FaultDestinationDamage: {Name: "dest-damage", Family: familyDestination,
+		Description: "an object of the archive is corrupted or deleted",
+		Purpose:     "the archive must become restorable again by itself", PPM: []int{0, 0, 100_000}},
 	FaultCancel: {Name: "cancel", Family: familyOperator, Description: "a client cancels an update that its node forwards",
 		Purpose: "an update is cancelled between two masters", PPM: []int{0, 0, 300_000}},
 	FaultCoalesce: {Name: "pairs", Family: familyMessage, Description: "a frame is delayed so that it arrives together with the next frame",
