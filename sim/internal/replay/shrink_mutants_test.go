@@ -56,15 +56,14 @@ func TestShrinkKeepsTheFailure(t *testing.T) {
 
 func TestShrinkReducesARollbackOfAMajorityToARestart(t *testing.T) {
 	defer core.ClearInjectedBugs()
-	require.NoError(t, core.Inject("quarantine-skipped"))
+	require.NoError(t, core.Inject("replay-off-by-one"))
 	rec, err := ParseRecording("f", "in time slot 2, start a disaster that rolls the disks of a majority back to older images\nafter the disaster in time slot 2, the nodes that were not rolled back are down")
 	require.NoError(t, err)
 	s, err := Shrink(rec, Budget{})
 	require.NoError(t, err)
 	require.Len(t, s.Decisions, 1)
 	require.Contains(t, s.Faults()[0].Text, `inject the fault "restart" (`)
-	require.Contains(t, s.Message, "is 0s, but must be at least 1.04s")
-	require.NotContains(t, s.Replay().Failure.Text, "quarantine-skipped")
+	require.Equal(t, "no-panic", s.Check)
 }
 
 // No decision can be removed from a run that is reported as minimal.

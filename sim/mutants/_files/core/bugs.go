@@ -312,7 +312,7 @@ var (
 	BugStopWaitsOn           = bug("stop-waits-on", "schedule", "no-work-left", "after a failed leadership transfer, a shutdown stalls until the next unrelated event")
 	BugMetaReadOnce          = bug("meta-read-once", "test TestOpen_SurvivesOneMisdirectedRead kvstore/tree", "", "recovery picks the checkpoint from a single read of the meta pages, so a discarded checkpoint can reappear")
 	BugVacuumStopsEarly      = bug("vacuum-stops-early", "schedule", "bounded-resources", "a vacuum stops before the store file can be truncated")
-	BugPrepareQueued         = bug("prepare-queued", "schedule", "", "a candidate with a slow disk queues another Prepare on every retry")
+	BugPrepareQueued         = bug("prepare-queued", "schedule", "bounded-resources", "a candidate with a slow disk queues another Prepare on every retry")
 	BugAllAwaitSnapshots     = bug("all-await-snapshots", "scenario short-frames", "", "a node that waits for a snapshot from an unresponsive peer does not campaign, even if there is no master")
 	BugMostChosenAsked       = bug("most-chosen-asked", "test TestRebuild_AsksAllInTurn", "", "a node that rebuilds its store never requests a snapshot from peers with a lower commit index than its own")
 	BugNeverGivesWay         = bug("never-gives-way", "schedule", "liveness", "a master that cannot send chosen entries to its followers does not step down, although their logs contain those entries")
