@@ -19,6 +19,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/archive"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 	"github.com/openvstorage/arakoon-go/sim/internal/stage"
@@ -380,6 +381,30 @@ func corruptText(n *cluster.Node, path, text string) {
 		must(n.Disk.Damage(path, int64(at), 1, func(b []byte) { b[0] ^= 1 }))
 	}
 	n.MarkCorrupted(false)
+}
+
+func TestExceptions_AnEarlierDivergenceExcusesNothingWithoutADispute(t *testing.T) {
+	s := newStage(stage.Options(3))
+	followers := s.Others(s.Boot())
+	s.Counts[config.FaultDiverge] = 1
+	followers[0].Exemption = cluster.ExemptRolledBack
+	followers[1].Excluded = true
+	require.False(t, s.DisputeUndecidable())
+}
+
+func TestExceptions_AnEstimateExcusesOnlyIfItIsOldAndAClockIsWrong(t *testing.T) {
+	for _, c := range []struct {
+		age            time.Duration
+		wrong, excused bool
+	}{{2 * time.Minute, true, true}, {time.Minute / 2, true, false}, {2 * time.Minute, false, false}} {
+		s := newStage(stage.Options(3)) // without wall clocks, no node knows the time
+		n := inspect(s.Boot())
+		if c.wrong {
+			s.WallClocks.Wrong = n.Node
+		}
+		n.noteEstimate(&core.Envelope{Msg: &core.Renew{}, Clock: core.WallTimeOf(s.TrueTime()).Add(-c.age)})
+		require.Equal(t, c.excused, n.checker.logTime.blind, "%+v", c)
+	}
 }
 
 // A marked copy of a diverged store does not end the run. A cluster of three may then wait for an operator, but
