@@ -93,7 +93,7 @@ func (l *liveness) checkQuiescence() bool {
 	begun := (processStarts(w) - c.starts) * 2 * uint64(len(w.Nodes)-1)
 	archiving := archiveMessages(w, took, w.Truth.Log.Prefix-c.chosen)
 	periodic := heartbeats(w, took)*2 + preVotes(w, took) + progressReports(w, took)
-	if w.Opts.LongTTL > 0 { // the master logs the passing of time while a client lease exists
+	if w.Opts.LockContenders > 0 { // their leases outlast the run, and the master logs the passing of time for them
 		periodic += 4 * uint64(w.Truth.Log.Prefix-c.chosen) * uint64(len(w.Nodes)-1)
 	}
 	w.Report(checkIdleMessages(w.Stats.Messages-c.messages, periodic+begun+archiving+idleMessages*uint64(len(w.Nodes))))
