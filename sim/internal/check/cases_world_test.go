@@ -468,7 +468,7 @@ var boundsCases = []oracle.Case{
 		n.Jobs = make([]*cluster.RunningJob, maxJobs+oracle.Pick(flawed, 1, 0))
 	}),
 	{Flaw: "a log is looked after for ever", Run: func(flawed bool) *oracle.Violation {
-		n := &node{Node: &cluster.Node{}}
+		n := &node{Node: &cluster.Node{W: &cluster.World{}}}
 		n.maintenance.logJobs = oracle.Pick(flawed, maxLogMaintenanceJobs, maxLogMaintenanceJobs-1)
 		return n.checkLogMaintenance(replica.JobMaintenance)
 	}},

@@ -2,6 +2,7 @@ package check
 
 import (
 	"cmp"
+	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
@@ -16,8 +17,9 @@ import (
 // maintenanceState counts the maintenance work of one process.
 type maintenanceState struct {
 	store    storeMaintenance
-	logJobs  int // maintenance jobs since the last write
-	logFiles int // number of log files when maintenance began
+	logJobs  int   // maintenance jobs since the last write
+	logFiles int   // number of log files when maintenance began
+	logSince int64 // simulated time at which it began
 }
 
 // maxLogMaintenanceJobs is the maximum number of maintenance jobs that may run on a log that
@@ -35,16 +37,24 @@ func (n *node) checkLogMaintenance(kind replica.JobKind) *oracle.Violation {
 		if n.maintenance.logJobs == 1 {
 			files, _ := n.Disk.List(cluster.LogDir)
 			n.maintenance.logFiles = len(files)
+			n.maintenance.logSince = n.W.Now
 		}
 	case replica.JobSync, replica.JobCheckpoint, replica.JobImport:
 		n.maintenance.logJobs = 0
 	case replica.JobApply, replica.JobRead, replica.JobExport, replica.JobScrub, replica.JobArchive, replica.JobBackup: // these jobs create no maintenance work
 	}
-	if n.maintenance.logJobs > maxLogMaintenanceJobs+2*n.maintenance.logFiles {
+	allowed := maxLogMaintenanceJobs + 2*n.maintenance.logFiles
+	if n.maintenance.logJobs > allowed+n.periodicJobs() {
 		return oracle.Violated("bounded-resources", "n%d has run %d log maintenance jobs since the last write",
 			n.Seat, n.maintenance.logJobs)
 	}
 	return nil
+}
+
+// periodicJobs returns the number of times that the node may have checked its free space since maintenance began. It
+// does so once per second, and its clock may run fast.
+func (n *node) periodicJobs() int {
+	return int(2 * time.Duration(n.W.Now-n.maintenance.logSince) / time.Second)
 }
 
 // checkStoreSize checks that the store file is not too large after compaction has finished.

@@ -454,7 +454,10 @@ func (d *Disaster) emptyStranded() {
 		d.strandedAt = w.Now
 	case w.Now >= d.strandedAt+2*int64(w.Opts.Lease):
 		for _, n := range stranded {
-			w.Report(oracle.CheckStranded(n.Seat, len(w.Nodes[w.Truth.Leases.Holder].Status().Members.Retired) > 0))
+			if n.Truth.SameCluster(w.Truth) { // otherwise an operator has already replaced the stopped cluster
+				removals := len(w.Nodes[w.Truth.Leases.Holder].Status().Members.Retired) > 0
+				w.Report(oracle.CheckStranded(n.Seat, removals))
+			}
 			w.emptyDirectories(n)
 		}
 	}
