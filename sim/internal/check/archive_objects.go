@@ -109,6 +109,9 @@ func (a *archiveRecord) Create(name string, data []byte) *oracle.Violation {
 	var err error
 	switch kind {
 	case "log":
+		if a.isAbandonedRemnant(h, i) {
+			return nil
+		}
 		err = h.addSegment(a.Objects, i)
 	case "full":
 		err = h.addBackup(name, data)
@@ -151,15 +154,38 @@ func (h *archivedTimeline) addSegment(objects archive.Memory, first core.Instanc
 	h.segments = append(h.segments, instanceSpan{first, s.End.Instance})
 	slices.SortFunc(h.segments, bySpanStart)
 	h.End = max(h.End, s.End.Instance)
-	h.claims = append(h.claims, func(r *oracle.Reference) (core.Instance, bool) {
-		for k, v := range s.Values {
-			if i := first + core.Instance(k); i > r.Log.Prefix || !bytes.Equal(v, r.Log.Value(i)) {
-				return i, true
-			}
-		}
-		return s.End.Instance, s.End.Clock != r.Clock(s.End.Instance)
-	})
+	h.claims = append(h.claims, func(r *oracle.Reference) (core.Instance, bool) { return differsFrom(s, r) })
 	return nil
+}
+
+// differsFrom returns the first instance at which s is not part of the branch that r describes.
+func differsFrom(s *archive.Segment, r *oracle.Reference) (core.Instance, bool) {
+	for k, v := range s.Values {
+		if i := s.After.Instance + 1 + core.Instance(k); i > r.Log.Prefix || !bytes.Equal(v, r.Log.Value(i)) {
+			return i, true
+		}
+	}
+	return s.End.Instance, s.End.Clock != r.Clock(s.End.Instance)
+}
+
+// isAbandonedRemnant reports whether a new segment comes from a branch that a rollback has abandoned, and no restore
+// reads it because a later segment continues the oldest backup. A late write can take the name of an expired segment.
+func (a *archiveRecord) isAbandonedRemnant(h *archivedTimeline, first core.Instance) bool {
+	superseded := len(h.backups) > 0 && slices.ContainsFunc(h.segments, func(later instanceSpan) bool {
+		return first < later.From && later.From <= h.backups[0].instance+1
+	})
+	if !superseded {
+		return false
+	}
+	s, err := archive.ReadSegment(a.Objects, h.Number, first)
+	if err != nil {
+		return false
+	}
+	contains := func(r *oracle.Reference) bool {
+		_, differs := differsFrom(s, r)
+		return !differs
+	}
+	return !contains(h.Reference) && slices.ContainsFunc(a.References(), contains)
 }
 
 func (h *archivedTimeline) addBackup(name string, data []byte) error {

@@ -169,3 +169,22 @@ var archiveGapCases = []oracle.Case{
 		return checkArchiveGap(0, newTestArchive(0).Newest(), []logKeeper{{Seat: 1, Unanswered: oracle.Pick(flawed, 1, 6)}}, nil)
 	}},
 }
+
+func TestCreate_AcceptsASegmentOfAnAbandonedBranchOnlyIfNoRestoreReadsIt(t *testing.T) {
+	for _, c := range []struct {
+		first            core.Instance
+		chosen, accepted bool
+	}{{2, true, true}, {2, false, false}, {3, true, false}} {
+		a := newTestArchive(0) // the oldest backup is that of instance 2
+		var values []core.Value
+		for i := core.Instance(1); i < c.first; i++ {
+			values = append(values, a.reference.Log.Value(i))
+		}
+		other := core.TimestampValue(timestampOf(20))
+		if c.chosen {
+			abandoned := &oracle.Reference{Log: oracle.ChosenValues(append(values, other)...)}
+			a.References = func() []*oracle.Reference { return []*oracle.Reference{abandoned, a.reference} }
+		}
+		require.Equal(t, c.accepted, a.addSegment(c.first, other) == nil, "%+v", c)
+	}
+}

@@ -403,8 +403,16 @@ func TestExceptions_AnEstimateExcusesOnlyIfItIsOldAndAClockIsWrong(t *testing.T)
 			s.WallClocks.Wrong = n.Node
 		}
 		n.noteEstimate(&core.Envelope{Msg: &core.Renew{}, Clock: core.WallTimeOf(s.TrueTime()).Add(-c.age)})
+		require.False(t, n.checker.logTime.blind, "the estimate does no harm until the process proposes a value")
+		n.timestampBounds()
 		require.Equal(t, c.excused, n.checker.logTime.blind, "%+v", c)
 	}
+}
+
+func TestLeaseTickMessages_AllowTwoEntriesPerSecond(t *testing.T) {
+	w := newStage(stage.Options(3)).World
+	require.Zero(t, leaseTickMessages(w, int64(time.Second), 0))
+	require.Equal(t, leaseTickMessages(w, int64(time.Second), 4), leaseTickMessages(w, int64(time.Second), 1000))
 }
 
 // A marked copy of a diverged store does not end the run. A cluster of three may then wait for an operator, but

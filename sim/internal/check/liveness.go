@@ -29,7 +29,11 @@ type liveness struct {
 	from     int64 // simulated time at which the last fault ended
 	Deadline int64 // simulated time by which the cluster must recover
 	extended bool  // the deadline has already been extended
-	backlog  int   // length of the master's queue when it last extended the deadline
+	// backlog is the greatest length of a master's queue before the first extension for it, and afterwards the
+	// length at the latest such extension.
+	backlog     int
+	draining    bool // the deadline has been extended for the master's queue
+	undecidable bool // at the previous probe, the digests could not show which store is correct
 	// excusedFrom is the time after which the extension of the deadline is only due to a faulty peer.
 	excusedFrom int64
 	Obstructed  bool // a permanently faulty or diverged node has delayed recovery
@@ -81,6 +85,7 @@ func (l *liveness) Restart() {
 		l.quiescence = quiescence{}
 		l.archive = archiveCatchUp{}
 		l.changes = 0
+		l.draining = false
 		l.changedAt = l.W.Truth.Log.LastChange()
 		l.Deadline = max(l.Deadline, l.W.Now+recoveryTime(l.W))
 	}
@@ -122,21 +127,44 @@ func (l *liveness) extendDeadline() bool {
 	return true
 }
 
-// awaitsBacklog extends the deadline while the master works off the updates that its clients have abandoned. That
-// queue must be shorter at each further extension.
-func (l *liveness) awaitsBacklog() bool {
+// queued returns the number of updates that wait in the queues of the required nodes.
+func (l *liveness) queued() (all int) {
 	for _, n := range l.required() {
-		if !n.Leads() {
-			continue
-		}
-		queued := n.Status().Queued
-		if queued > 0 && (l.backlog == 0 || queued < l.backlog) {
-			l.backlog = queued
-			l.Deadline = l.W.Now + recoveryTime(l.W)
-			return true
+		if n.Leads() {
+			all += n.Status().Queued
 		}
 	}
-	return false
+	return all
+}
+
+// awaitsBacklog extends the deadline while the master works off the updates that its clients have abandoned. That
+// queue must have become shorter before each extension.
+func (l *liveness) awaitsBacklog() bool {
+	queued := l.queued()
+	if queued == 0 || queued >= l.backlog {
+		return false
+	}
+	l.backlog = queued
+	l.draining = true
+	l.Deadline = l.W.Now + recoveryTime(l.W)
+	return true
+}
+
+// observeDispute starts the time for recovery again when a dispute between digests becomes decidable.
+func (l *liveness) observeDispute() {
+	undecidable := l.W.DisputeUndecidable()
+	if l.undecidable && !undecidable {
+		l.Deadline = max(l.Deadline, l.W.Now+recoveryTime(l.W))
+	}
+	l.undecidable = undecidable
+}
+
+// stoppedByDispute reports whether a required node serves no requests because of a dispute that only an operator
+// can decide.
+func (l *liveness) stoppedByDispute() bool {
+	return l.W.DisputeUndecidable() && slices.ContainsFunc(l.required(), func(n *node) bool {
+		return n.IsRunning() && n.Status().Verdict == core.VerdictUnverified
+	})
 }
 
 // obstruction returns the time by which a permanently faulty or diverged node may delay recovery.
@@ -243,11 +271,14 @@ func (l *liveness) Probe() {
 	}
 	w.Disaster.Assist()
 	l.observeExcluded()
+	l.observeDispute()
+	if !l.draining {
+		l.backlog = max(l.backlog, l.queued())
+	}
 	l.leaseTTL = max(l.leaseTTL, w.Truth.ClientLeases.LongestTTL())
 	missing := l.missing()
 	stalled := l.silentlyStalled()
-	if l.acked && missing == "" && stalled == "" && l.idle() && !l.hasOldJobs() && w.Now > w.Net.LateUntil &&
-		!w.DisputeUndecidable() {
+	if l.acked && missing == "" && stalled == "" && l.idle() && !l.hasOldJobs() && w.Now > w.Net.LateUntil {
 		if l.awaitsArchive() {
 			l.Deadline = max(l.Deadline, w.Now+recoveryTime(w)) // the archiver keeps proposing entries
 			l.W.ScheduleProbe()
@@ -272,6 +303,10 @@ func (l *liveness) Probe() {
 // pollQuiescence waits until the idle cluster has been observed for long enough and then runs the
 // idle checks. Afterwards, either fault injection resumes or the run ends.
 func (l *liveness) pollQuiescence() {
+	if l.stoppedByDispute() {
+		l.expired("", "")
+		return
+	}
 	for _, n := range l.required() {
 		n.recordExports()
 		n.recordDirty()
@@ -311,14 +346,14 @@ func (l *liveness) checkIdleNodes() {
 	}
 }
 
-// idle reports whether no client has a request in flight.
+// idle reports whether no client has a request in flight, and no abandoned update waits in a queue.
 func (l *liveness) idle() bool {
 	for _, c := range l.W.Clients {
 		if c.Current != nil {
 			return false
 		}
 	}
-	return !l.checker.loadWaits(func(*cluster.Request) bool { return true })
+	return l.queued() == 0 && !l.checker.loadWaits(func(*cluster.Request) bool { return true })
 }
 
 // hasOldJobs reports whether a node is still running a job that was issued before the last fault

@@ -1,6 +1,8 @@
 package check
 
 import (
+	"time"
+
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
@@ -93,8 +95,8 @@ func (l *liveness) checkQuiescence() bool {
 	begun := (processStarts(w) - c.starts) * 2 * uint64(len(w.Nodes)-1)
 	archiving := archiveMessages(w, took, w.Truth.Log.Prefix-c.chosen)
 	periodic := heartbeats(w, took)*2 + preVotes(w, took) + progressReports(w, took)
-	if w.Opts.LockContenders > 0 { // their leases outlast the run, and the master logs the passing of time for them
-		periodic += 4 * uint64(w.Truth.Log.Prefix-c.chosen) * uint64(len(w.Nodes)-1)
+	if w.Opts.LockContenders > 0 {
+		periodic += leaseTickMessages(w, took, w.Truth.Log.Prefix-c.chosen)
 	}
 	w.Report(checkIdleMessages(w.Stats.Messages-c.messages, periodic+begun+archiving+idleMessages*uint64(len(w.Nodes))))
 	return true
@@ -165,6 +167,13 @@ func maxIdleCampaigns(w *cluster.World) uint64 {
 func heartbeats(w *cluster.World, took int64) uint64 {
 	rounds := 1 + took*5/shortestPeriod(w)
 	return uint64(rounds) * 2 * uint64(len(w.Nodes)-1)
+}
+
+// leaseTickMessages returns the number of messages for leases that outlast the run. Once a second, the master logs
+// the passing of time for them, and may then propose a checkpoint. chosen is the number of new entries.
+func leaseTickMessages(w *cluster.World, took int64, chosen core.Instance) uint64 {
+	entries := min(uint64(chosen), 2*uint64(1+took/int64(time.Second)))
+	return 4 * entries * uint64(len(w.Nodes)-1)
 }
 
 // preVotes returns the number of pre-vote messages that permanently faulty nodes are expected to

@@ -16,8 +16,8 @@ import (
 // logTimeState is the state of the check log-time.
 type logTimeState struct {
 	// blind is true once a node has had nothing to compare its clock with. Either the log had no timestamp while the
-	// wrong clock was behind, or the monotonic clock of a single voter has stood still, or a node that had just started
-	// has received a very old estimate while one clock was wrong.
+	// wrong clock was behind, or the monotonic clock of a single voter has stood still, or a process has proposed a value
+	// after it took its first time from a very old estimate while one clock was wrong.
 	blind bool
 }
 
@@ -28,7 +28,7 @@ func (n *node) noteEstimate(env *core.Envelope) {
 	isEstimate := env.Clock != 0 && (kind == core.KindRenew || kind == core.KindReportReply)
 	if isEstimate && n.W.WallClocks.Wrong != nil && core.WallTimeOf(n.W.TrueTime()).Sub(env.Clock) > time.Minute &&
 		n.Status().Clock.LogTime == 0 {
-		n.checker.logTime.blind = true
+		n.misledProcess = n.Life
 	}
 }
 
@@ -42,7 +42,7 @@ func (n *node) timestampBounds() oracle.TimestampBounds {
 	bounds := oracle.TimestampBounds{Now: core.WallTimeOf(w.TrueTime()), Late: tolerance}
 	bounds.Early = tolerance + 2*longestPeriodUsed(w)
 	c := &w.WallClocks
-	if c.Behind > 0 && n.Machine.LogState().Clock.Time == 0 {
+	if c.Behind > 0 && n.Machine.LogState().Clock.Time == 0 || n.misledProcess == n.Life {
 		n.checker.logTime.blind = true
 	}
 	if w.Opts.Drift || c.CommonError != 0 || n.checker.logTime.blind || c.Wrong != nil && mayHaveStartedAlone(w) {

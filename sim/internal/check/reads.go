@@ -62,7 +62,9 @@ func (n *node) checkFirstState() {
 	reads := n.Replica.Reads()
 	if !n.reads.serving && (!n.Replica.Replaying() || now < reads.Freshness().Until) {
 		n.reads.serving = true
-		n.W.Report(n.restartReads.Served(n.Seat, now, reads.Applied()))
+		if !n.Status().Ancestry.Obsolete { // an obsolete node serves no reads
+			n.W.Report(n.restartReads.Served(n.Seat, now, reads.Applied()))
+		}
 	}
 }
 

@@ -21,7 +21,7 @@ var (
 		Checks: []string{"log-time"},
 		Rule:   "A timestamp is near the true time. It must still lie within the errors that the clocks have had.",
 		Period: "A run with the option drift. Otherwise the rest of the run, once all clocks are wrong or a node has had " +
-			"no other clock to compare with, or has started with a message that was over a minute old.",
+			"no other clock to compare with, or has become master with the time of a message that was over a minute old.",
 		Reason: "Only a majority of correct clocks, or the time of the log, can reveal a wrong clock.",
 	})
 )
