@@ -83,11 +83,14 @@ type violation struct {
 }
 
 // explain returns the message for a step that violates a rule. did describes the step.
+//
+// If the quorum is too small, the message begins with the reason why a voter does not count, because that is the
+// mistake in the code.
 func (r *Run) explain(at core.Seat, did string, v *violation) string {
 	reason := v.rule.Citation() + describeValues(&v.values)
 	if v.excluded != nil {
-		reason += "\nCounting all voters would violate another rule (" + strings.TrimSuffix(v.excluded.rule.Text, ".") + ")" +
-			describeValues(&v.excluded.values)
+		reason = v.excluded.rule.Citation() + describeValues(&v.excluded.values) +
+			"\nThe voters that satisfy this rule are no quorum" + describeValues(&proved.Explanation{Unmet: v.values.Unmet})
 	}
 	return fmt.Sprintf("n%d %s, which violates %s\nIn the spec, n%d is %s.\n%s",
 		at, did, reason, at, r.describeNode(r.seats[at].node), v.rule.ActionDoc())
@@ -97,12 +100,16 @@ func (r *Run) explain(at core.Seat, did string, v *violation) string {
 const maxListed = 8
 
 // describeValues returns the text that follows the statement of a rule: the comparisons, and a line for each fact.
+// The first line gets the first comparison that involves a variable of a node, because the others only
+// select the cases to which the rule applies.
 func describeValues(x *proved.Explanation) string {
-	prefix := "; "
-	if len(x.Unmet) > 1 {
-		prefix = "\nEither "
+	facts := listLines(x.Facts, "\n  ", "\n  ")
+	if len(x.Unmet) == 0 {
+		return facts
 	}
-	return listLines(x.Unmet, prefix, "\nor ") + listLines(x.Facts, "\n  ", "\n  ")
+	first := max(0, slices.IndexFunc(x.Unmet, func(comparison string) bool { return strings.Contains(comparison, "[") }))
+	others := slices.Delete(slices.Clone(x.Unmet), first, first+1)
+	return "; " + x.Unmet[first] + listLines(others, "\nor ", "\nor ") + facts
 }
 
 func listLines(lines []string, prefix, separator string) string {

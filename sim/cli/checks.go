@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -24,13 +25,17 @@ func listChecks(cmd *cobra.Command, _ []string) error {
 	for _, c := range check.All() {
 		if asJSON(cmd) {
 			fields := map[string]string{"check": c.ID, "class": c.Class.String(), "summary": c.Summary,
-				"source": "sim/" + c.Source}
+				"source": "sim/" + c.Source, "observable": strconv.FormatBool(c.Observable)}
 			if err := printJSON(out, fields); err != nil {
 				return err
 			}
 			continue
 		}
-		fmt.Fprintf(out, "%-21s %-11s %-28s %s\n", c.ID, c.Class, "sim/"+c.Source, c.Summary)
+		scope := "internal"
+		if c.Observable {
+			scope = "observable"
+		}
+		fmt.Fprintf(out, "%-21s %-11s %-10s %-28s %s\n", c.ID, c.Class, scope, "sim/"+c.Source, c.Summary)
 	}
 	for _, e := range exception.All() {
 		if asJSON(cmd) {

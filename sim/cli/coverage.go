@@ -41,7 +41,7 @@ func coverageCommand() *cobra.Command {
 func (h *fuzzer) runCoverage(cmd *cobra.Command) error {
 	ctx, stop := untilSignal(cmd.Context())
 	defer stop()
-	h.run(ctx, func(line string) { fmt.Fprintln(cmd.ErrOrStderr(), line) })
+	h.run(ctx)
 	if h.err != nil && ctx.Err() == nil {
 		return h.err
 	}

@@ -38,7 +38,17 @@ type artifacts struct {
 // seed for each check, so that the result does not depend on which worker finished first.
 func (h *fuzzer) detailed() (list []*failedSeed) {
 	seen := map[string]bool{}
-	slices.SortStableFunc(h.failed, func(a, b failedSeed) int { return cmp.Compare(a.Seed, b.Seed) })
+	slices.SortStableFunc(h.failed, func(a, b failedSeed) int {
+		// A saved schedule comes first, because it is already small.
+		switch {
+		case a.fromSchedule == b.fromSchedule:
+			return cmp.Or(cmp.Compare(a.Seed, b.Seed), cmp.Compare(a.name, b.name))
+		case a.fromSchedule:
+			return -1
+		default:
+			return 1
+		}
+	})
 	for i := range h.failed {
 		if f := &h.failed[i]; len(list) < maxDetailed && !seen[f.Failure.Check] {
 			seen[f.Failure.Check] = true
@@ -48,17 +58,62 @@ func (h *fuzzer) detailed() (list []*failedSeed) {
 	return list
 }
 
-// explain writes an HTML page and a shrunk schedule for each failure that is reported in detail. It
-// writes nothing after an interrupt, so that the command exits promptly.
-func (h *fuzzer) explain(ctx context.Context, logLine func(string)) {
-	full := h.detailed()
-	for _, f := range full {
-		lost := f.Failure.Check == checkDied || f.Failure.Check == checkHung || f.Failure.Check == "deterministic"
-		if h.out != "" && !lost && ctx.Err() == nil {
-			logLine("shrinking the failure of " + f.run)
-			dir := filepath.Join(h.out, f.Failure.Check+"-"+strings.ReplaceAll(f.run, ":", "-"))
-			f.artifacts = f.writeArtifacts(ctx, dir, shrinkEvents/len(full))
+// maxShrunk is the maximum number of groups that are shrunk for the history in one sweep. The other groups are saved
+// with their seeds, and a later sweep shrinks them.
+const maxShrunk = 12
+
+// explained returns the failures that get a schedule and a timeline. The history needs them for each group, and a
+// saved schedule that has failed again needs no shrinking.
+func (h *fuzzer) explained() (list []*failedSeed) {
+	list = h.detailed()
+	if h.history == nil {
+		return list
+	}
+	list = nil
+	seen := map[string]bool{}
+	add := func(f *failedSeed) {
+		if id := groupID(f.Failure.Check, f.pattern); !seen[id] && !f.unrepeatable() {
+			seen[id] = true
+			list = append(list, f)
 		}
+	}
+	for i := range h.failed {
+		if h.failed[i].fromSchedule {
+			add(&h.failed[i])
+		}
+	}
+	limit := len(list) + maxShrunk
+	for i := 0; i < len(h.failed) && len(list) < limit; i++ {
+		add(&h.failed[i])
+	}
+	return list
+}
+
+// unrepeatable reports whether the commands shrink and show cannot reproduce the failure.
+func (f *failedSeed) unrepeatable() bool {
+	return slices.Contains([]string{checkDied, checkHung, "deterministic"}, f.Failure.Check) ||
+		strings.HasSuffix(f.name, " --go-on")
+}
+
+// explain writes an HTML page and a shrunk schedule for the failures that explained selects. It
+// writes nothing after an interrupt, so that the command exits promptly.
+func (h *fuzzer) explain(ctx context.Context) {
+	if h.out == "" || h.canary {
+		return
+	}
+	list := h.explained()
+	for _, f := range list {
+		if f.unrepeatable() || ctx.Err() != nil {
+			continue
+		}
+		dir := f.Failure.Check + "-" + strings.ReplaceAll(f.run, ":", "-")
+		if f.saved != nil {
+			dir = groupID(f.Failure.Check, f.pattern)
+		}
+		if !f.fromSchedule {
+			h.log("shrinking the failure of " + f.run)
+		}
+		f.artifacts = f.writeArtifacts(ctx, filepath.Join(h.out, dir), shrinkEvents/min(len(list), maxDetailed))
 	}
 }
 
@@ -73,7 +128,11 @@ func (f *failedSeed) writeArtifacts(ctx context.Context, dir string, events int)
 	}
 	schedule := filepath.Join(dir, "min.schedule")
 	page := filepath.Join(dir, "page.html")
-	runSelf(ctx, append([]string{"shrink", "--out", schedule, "--events", strconv.Itoa(events)}, strings.Fields(f.name)...)...)
+	command := []string{"shrink", "--out", schedule, "--events", strconv.Itoa(events)}
+	if f.fromSchedule {
+		command = []string{"run", "--record", schedule}
+	}
+	runSelf(ctx, append(command, strings.Fields(f.name)...)...)
 	var o outcome
 	if text := runSelf(ctx, "show", schedule, "--html", page, "--output", "json"); json.Unmarshal(text, &o) != nil || o.Check != f.Failure.Check {
 		return k
@@ -83,7 +142,7 @@ func (f *failedSeed) writeArtifacts(ctx context.Context, dir string, events int)
 	k.page = page
 	k.schedule = schedule
 	k.events = o.Stats.Events
-	k.whole = o.Decisions > 100 && 2*o.Decisions > len(f.Decisions)
+	k.whole = !f.fromSchedule && o.Decisions > 100 && 2*o.Decisions > len(f.Decisions)
 	return k
 }
 
@@ -122,12 +181,12 @@ func (h *fuzzer) printFailures(out io.Writer) {
 	}
 	for _, f := range full {
 		fmt.Fprintln(out)
-		f.print(out)
+		f.print(out, h.inject)
 	}
 }
 
 // print writes a detailed failure report. Its last line is the command that replays the failure.
-func (f *failedSeed) print(out io.Writer) {
+func (f *failedSeed) print(out io.Writer, inject string) {
 	printFailure(out, f.run, f.Failure)
 	var hints []hint
 	switch {
@@ -141,6 +200,7 @@ func (f *failedSeed) print(out io.Writer) {
 		small := fmt.Sprintf("smallest reproduction (events: %d)", f.events)
 		hints = []hint{{f.page, "timeline of the run"}, {program + " show " + f.schedule, small}}
 	}
+	printHarmSearch(out, f.Failure.Check, inject)
 	printHints(out, append(hints, hint{program + " replay " + f.name, "the full trace"})...)
 }
 

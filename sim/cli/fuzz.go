@@ -39,6 +39,9 @@ type fuzzer struct {
 	extent string
 	// requireCoverage makes the command fail if it skips a coverage target.
 	requireCoverage bool
+	canary          bool     // the command succeeds only if it finds the injected bug
+	history         *history // nil without --history
+	log             func(line string)
 
 	mu    sync.Mutex
 	queue *seedQueue
@@ -46,19 +49,20 @@ type fuzzer struct {
 	taken uint64
 	// pending holds the seeds to hand to workers next: a seed from the queue, and the seeds derived
 	// from it for short runs with a single kind of fault.
-	pending []uint64
-	rerun   bool     // whether the runs in pending are executed twice
-	closed  bool     // true once no more seeds may be handed out
-	err     error    // first error in the fuzzer itself, as opposed to a failed seed
-	hashes  []string // one line per run, if hashFile is set
+	pending    []uint64
+	rerun      bool     // whether the runs in pending are executed twice
+	closed     bool     // true once no more seeds may be handed out
+	err        error    // first error in the fuzzer itself, as opposed to a failed seed
+	hashes     []string // one line per run, if hashFile is set
+	savedTaken int      // number of saved failures that were handed out
+	replayed   []string // IDs of the saved failures whose replay has finished
 	tally
-	onFailure func(*failedSeed) // if not nil, called as soon as a seed fails
 }
 
 // fuzzCommand returns the command that runs many seeds.
 func fuzzCommand() *cobra.Command {
 	h := &fuzzer{}
-	var profileName string
+	var profileName, historyDir string
 	var seeds uint64
 	cmd := &cobra.Command{
 		Use:   "fuzz [PROFILE:SEED] [--profile smoke|ci|soak] [--for 10m | --seeds N]",
@@ -69,6 +73,10 @@ For up to three failed checks, the lowest failing seed is shrunk. The shrunk sch
 an HTML timeline are written to a subdirectory of --out. The last line of each failure
 report is the command that replays it.
 
+With --history, the saved failures are replayed first, and each group of failures is
+reported as new, still failing or no longer reproduced. Only merge writes the history.
+See docs/guides/fuzz-in-ci.md.
+
 To compare two builds, run both with --hashes and the same --from and --seeds. The file
 has one line per seed, and one for each of the short focused runs that are derived from
 it, whose seeds have 14 or more digits. A run that hangs or crashes is listed as
@@ -76,12 +84,13 @@ it, whose seeds have 14 or more digits. A run that hangs or crashes is listed as
 time, so that such a file never equals another.
 
 Exit codes: 0 no failure, 10 safety violation, 11 liveness bound exceeded, 12 run not
-deterministic, 13 no failure but coverage too low, 14 only expectations about performance
-missed, 130 interrupted, 143 terminated.`,
+deterministic, 13 no failure but coverage too low or the canary not found, 14 only
+expectations about performance missed, 130 interrupted, 143 terminated.`,
 		Example: `  arakoon-sim fuzz --for 10m --jobs 2 --profile ci
   arakoon-sim fuzz ci:42 --seeds 1       run one seed, and shrink it if it fails
   arakoon-sim fuzz --seeds 100 --from 1 --options nodes=5 --keep-going
-  arakoon-sim fuzz --for 1h --profile soak --shard 3/20 --junit junit.xml`,
+  arakoon-sim fuzz --for 1h --profile soak --shard 3/20 --junit junit.xml
+  arakoon-sim fuzz --observable --for 10m    search only for harm that a client can observe`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 {
@@ -94,6 +103,10 @@ missed, 130 interrupted, 143 terminated.`,
 			}
 			h.inject = injectedBugs(cmd)
 			if err := h.prepare(cmd, profileName, seeds); err != nil {
+				return err
+			}
+			var err error
+			if h.history, err = loadHistory(historyDir); err != nil {
 				return err
 			}
 			return h.fuzz(cmd)
@@ -113,8 +126,14 @@ missed, 130 interrupted, 143 terminated.`,
 	f.StringVar(&h.out, "out", "sim-out", "directory for the timelines and schedules of failures (empty to write none)")
 	f.StringVar(&h.hashFile, "hashes", "",
 		"write the hash and a digest of the final disks of each run to this file, to compare two builds")
+	f.BoolVar(&h.canary, "canary", false, "succeed only if the bug that --inject names is found")
+	historyFlag(f, &historyDir, "which are replayed first")
+	checkFlags(cmd)
 	requireCoverageFlag(f, &h.requireCoverage)
 	h.files.flags(f)
+	for _, other := range []string{"history", "junit", "summary", "shard", "require-coverage"} {
+		cmd.MarkFlagsMutuallyExclusive("canary", other)
+	}
 	return cmd
 }
 
@@ -138,6 +157,10 @@ func (h *fuzzer) prepare(cmd *cobra.Command, profileName string, seeds uint64) (
 	if h.jobs < 1 || h.duration < 0 || h.rerunEvery > 100 {
 		return usagef("--jobs must be at least 1, --for must not be negative, and --again must be at most 100")
 	}
+	if h.canary && h.inject == "" {
+		return usagef("--canary needs a bug to find: add --inject BUG")
+	}
+	h.log = func(line string) { fmt.Fprintln(cmd.ErrOrStderr(), line) }
 	if h.duration == 0 && seeds == 0 {
 		h.duration = h.profile.duration
 	}
@@ -166,6 +189,9 @@ func (h *fuzzer) prepare(cmd *cobra.Command, profileName string, seeds uint64) (
 	if err != nil {
 		return err
 	}
+	if n > 1 && h.requireCoverage {
+		return usagef("a shard does not check the coverage targets: pass --require-coverage to merge instead")
+	}
 	h.queue = newSeedQueue(fixed, h.from, seeds, i, n)
 	return nil
 }
@@ -180,7 +206,7 @@ func (h *fuzzer) fuzz(cmd *cobra.Command) error {
 	if err := h.writeHashes(); err != nil {
 		return err
 	}
-	if h.files.json != "" || asJSON(cmd) {
+	if h.files.json != "" || asJSON(cmd) || h.history != nil {
 		var err error
 		if h.binary, err = binaryHash(); err != nil {
 			return fmt.Errorf("hashing the executable for the report: %w", err)
@@ -191,16 +217,12 @@ func (h *fuzzer) fuzz(cmd *cobra.Command) error {
 		fixed = fmt.Sprintf("seeds 1 to %d, then ", h.queue.fixed)
 	}
 	fmt.Fprintf(cmd.ErrOrStderr(), "profile %s, %s--from %d, commit %s\n", h.profile.name, fixed, h.from, commit())
-	h.onFailure = func(f *failedSeed) {
-		fmt.Fprintf(cmd.ErrOrStderr(), "%s failed check %s\n", f.run, f.Failure.Check)
-	}
-	logLine := func(line string) { fmt.Fprintln(cmd.ErrOrStderr(), line) }
-	h.run(ctx, logLine)
-	if h.seeds+h.focused == 0 && ctx.Err() == nil {
+	h.run(ctx)
+	if h.seeds+h.focused == 0 && len(h.failed) == 0 && ctx.Err() == nil {
 		h.stop(errors.New("no seed was run: increase --for or --seeds"))
 	}
 	h.stop(h.writeHashes())
-	h.explain(ctx, logLine)
+	h.explain(ctx)
 	return h.report(cmd, signalled(ctx))
 }
 
@@ -232,16 +254,22 @@ func hashLine(a *seedResult) string {
 func uniqueTime() string { return time.Now().UTC().Format(time.RFC3339Nano) }
 
 // run executes seeds in parallel until the queue is empty, the time limit is reached, a seed fails
-// or ctx is cancelled. It passes a progress line to logLine periodically.
-func (h *fuzzer) run(ctx context.Context, logLine func(string)) {
+// or ctx is cancelled. It logs a progress line periodically.
+func (h *fuzzer) run(ctx context.Context) {
 	h.start = time.Now()
-	runParallel(h.jobs, func() { h.job(ctx) }, func() { logLine(h.progress()) })
+	runParallel(h.jobs, func() { h.job(ctx) }, func() { h.log(h.progress()) })
 }
 
-// job runs seeds one after another on a single worker until none are left.
+// job runs the saved failures and then seeds on a single worker, until none are left.
 func (h *fuzzer) job(ctx context.Context) {
-	c := &runner{h: h, ctx: ctx}
+	c := &runner{h: h, ctx: ctx, inject: h.inject}
 	defer c.stopWorker()
+	for saved := h.takeSaved(ctx); saved != nil; saved = h.takeSaved(ctx) {
+		if err := c.replay(saved); err != nil {
+			h.stop(err)
+			return
+		}
+	}
 	for seed, twice, ok := h.take(ctx); ok; seed, twice, ok = h.take(ctx) {
 		if err := c.runSeed(seed, twice); err != nil {
 			h.stop(err)
@@ -292,25 +320,31 @@ func (h *fuzzer) addResult(a *seedResult, twice bool) error {
 	if a.Failure == nil {
 		return nil
 	}
-	f, err := h.failing(a)
+	f, err := h.failing(runID{h.profile, a.Seed}, h.options, a)
 	if err != nil {
 		return err
 	}
-	h.failed = append(h.failed, *f)
-	h.closed = h.closed || !h.keepGoing
-	if h.onFailure != nil {
-		h.onFailure(f)
-	}
+	h.addFailure(f)
 	return nil
 }
 
-func (h *fuzzer) failing(a *seedResult) (*failedSeed, error) {
-	opts, err := h.profile.optionsOf(a.Seed, h.options)
-	if err == nil && a.Options != "" {
+// addFailure records a failure, which stops the fuzzer unless --keep-going is set. The caller must hold h.mu.
+func (h *fuzzer) addFailure(f *failedSeed) {
+	h.failed = append(h.failed, *f)
+	h.closed = h.closed || !h.keepGoing
+	h.log(fmt.Sprintf("%s failed check %s", f.name, f.Failure.Check))
+}
+
+// failing converts the result of a run that has failed with the given overrides of its options.
+func (h *fuzzer) failing(id runID, options string, a *seedResult) (*failedSeed, error) {
+	var opts config.Options
+	var err error
+	if a.Options != "" {
 		opts, err = config.ParseOptions(config.FaultFree(), a.Options)
+	} else {
+		opts, err = id.options(options)
 	}
 	r := cluster.Result{Seed: a.Seed, Options: opts, Failure: a.Failure, Hash: a.Hash, Stats: a.Stats, Faults: a.Faults,
 		Marks: a.Marks, Virtual: a.Virtual, Decisions: make([]choice.Decision, a.Decisions)}
-	t := runID{h.profile, a.Seed}
-	return &failedSeed{Result: r, run: t.String(), name: t.args(opts, h.inject)}, err
+	return &failedSeed{Result: r, run: id.String(), name: id.args(opts, h.inject), pattern: messagePattern(a.Failure.Text)}, err
 }

@@ -25,6 +25,9 @@
 //	summary.go, reportfiles.go         progress lines, summaries and report files
 //	merge.go                           merge, which combines the reports of several shards
 //	merge_reports.go, merge_groups.go  reading those reports, and grouping their failures
+//	history.go, history_files.go       comparing a sweep with earlier ones, and the directory that keeps them
+//	history_replay.go, canary.go       replaying the saved failures, and the sweep that must find an injected bug
+//	markdown.go                        the summary for the page of a CI job
 //	sweep.go                           running tests in parallel for the other commands
 //
 // Other commands:
@@ -129,6 +132,9 @@ func newRoot(out, errs io.Writer, profile *cpuProfile, began *bool) *cobra.Comma
 		*began = true
 		if f, _ := cmd.Flags().GetString("output"); f != "plain" && f != "json" {
 			return usagef("invalid --output %s: expected plain or json", f)
+		}
+		if err := applyCheckFlags(cmd); err != nil {
+			return err
 		}
 		names, _ := cmd.Flags().GetString("inject")
 		if err := injectBugs(names); err != nil {

@@ -15,30 +15,44 @@ const maxListed = 10
 // A failureGroup holds the failures of one check that have similar messages. They probably have the
 // same cause.
 type failureGroup struct {
-	Check   string   `json:"check"`
-	Pattern string   `json:"pattern"` // see messagePattern
-	Count   int      `json:"count"`
-	Runs    []string `json:"runs"` // run IDs, starting with the smallest reproduction
-	// The remaining fields describe the first of Runs.
+	ID      string `json:"id"`
+	Check   string `json:"check"`
+	Class   string `json:"class"`
+	Pattern string `json:"pattern"` // see messagePattern
+	// Status is statusNew or statusStillFailing, and First is the first occurrence. Both need a history.
+	Status   string    `json:"status,omitempty"`
+	First    *sighting `json:"first_seen,omitempty"`
+	Count    int       `json:"count"`           // number of Runs
+	Runs     []string  `json:"runs"`            // IDs of the fresh runs, starting with the smallest reproduction
+	Replayed bool      `json:"saved_run_fails"` // the replay of a saved failure belongs to the group
+	// SeedReplay replays a run of the group from its seed. It is empty if only a saved schedule has failed.
+	SeedReplay string `json:"replay_seed,omitempty"`
+
+	// The remaining fields describe the smallest reproduction.
 	Text     string `json:"text"`
 	Replay   string `json:"replay"`
 	Schedule string `json:"schedule,omitempty"`
+	Page     string `json:"page,omitempty"`
 	Events   uint64 `json:"events"` // number of events that Replay simulates, or 0 if it is unknown
+
+	example outcome // the run of SeedReplay, or else the smallest reproduction
 }
+
+// groupID returns the name under which the history keeps a group.
+func groupID(check, pattern string) string { return check + "-" + shortHash(pattern) }
 
 // groupFailures groups failures by check and message pattern. The groups are sorted by exit code,
 // which puts safety violations first, and then by decreasing size.
 func groupFailures(failures []outcome) []failureGroup {
 	groups := []failureGroup{}
 	for _, o := range slices.SortedFunc(slices.Values(failures), compareReproductions) {
-		pattern := messagePattern(o.Text)
+		pattern := cmp.Or(o.Pattern, messagePattern(o.Text))
 		i := slices.IndexFunc(groups, func(g failureGroup) bool { return g.Check == o.Check && g.Pattern == pattern })
 		if i < 0 {
 			i = len(groups)
 			groups = append(groups, newFailureGroup(o, pattern))
 		}
-		groups[i].Count++
-		groups[i].Runs = append(groups[i].Runs, o.Run)
+		groups[i].add(o)
 	}
 	slices.SortFunc(groups, func(a, b failureGroup) int {
 		return cmp.Or(cmp.Compare(exitForCheck(a.Check), exitForCheck(b.Check)), cmp.Compare(b.Count, a.Count),
@@ -49,13 +63,39 @@ func groupFailures(failures []outcome) []failureGroup {
 
 // newFailureGroup returns an empty group that is reproduced by o.
 func newFailureGroup(o outcome, pattern string) failureGroup {
-	g := failureGroup{Check: o.Check, Pattern: pattern, Text: o.Text, Replay: o.Replay, Events: o.Stats.Events}
+	g := failureGroup{ID: groupID(o.Check, pattern), Check: o.Check, Class: classOf(o.Check).String(), Pattern: pattern,
+		Runs: []string{}, Text: o.Text, Replay: o.Replay, Page: o.Page, Events: o.Stats.Events, example: o}
 	if o.Schedule != "" {
 		g.Replay = program + " replay " + o.Schedule
 		g.Schedule = o.Schedule
 		g.Events = o.ScheduleEvents
 	}
 	return g
+}
+
+func (g *failureGroup) add(o outcome) {
+	if o.Saved != savedSchedule && g.SeedReplay == "" {
+		g.SeedReplay = o.Replay
+		g.example = o
+	}
+	if o.Saved != "" {
+		g.Replayed = true
+		return
+	}
+	g.Count++
+	g.Runs = append(g.Runs, o.Run)
+}
+
+// occurrences describes the runs of the group.
+func (g *failureGroup) occurrences() string {
+	switch {
+	case !g.Replayed:
+		return counted(g.Count, "run")
+	case g.Count == 0:
+		return "the saved run"
+	default:
+		return "the saved run and " + counted(g.Count, "fresh run")
+	}
 }
 
 // compareReproductions orders failures by the size of their reproduction. Shrunk schedules come
@@ -97,17 +137,17 @@ func messagePattern(text string) string {
 }
 
 // print writes the group as text. Its last line is the command that replays the failure.
-func (g *failureGroup) print(out io.Writer) {
+func (g *failureGroup) print(out io.Writer, inject string) {
 	runs := strings.Join(g.Runs[:min(g.Count, maxListed)], " ")
 	if g.Count > maxListed {
 		runs += " ..."
 	}
-	count := "1 run"
-	if g.Count != 1 {
-		count = fmt.Sprintf("%d runs", g.Count)
+	fmt.Fprintf(out, "FAILED  %s  %s  %s\n", g.Check, g.occurrences(), g.Pattern)
+	if g.Count > 0 {
+		fmt.Fprintf(out, "  runs: %s\n", runs)
 	}
-	fmt.Fprintf(out, "FAILED  %s  %s  %s\n", g.Check, count, g.Pattern)
-	fmt.Fprintf(out, "  runs: %s\n  %s: %s\n", runs, g.Runs[0], firstLine(g.Text))
+	fmt.Fprintf(out, "  for example: %s\n", firstLine(g.Text))
+	printHarmSearch(out, g.Check, inject)
 	shows := "the full trace"
 	if g.Schedule != "" {
 		shows = fmt.Sprintf("smallest reproduction: %d events", g.Events)

@@ -24,9 +24,11 @@ type shardReport struct {
 // A reportSet holds the input of the merge command. It collects errors instead of stopping at the
 // first one, because one bad report must not hide the failures that the other shards have found.
 type reportSet struct {
-	reports []*shardReport
-	files   []fs.FileInfo // files that were read, except for merged reports in directories
-	errors  []string
+	reports  []*shardReport
+	canaries []*shardReport // reports of fuzz --canary, which count for nothing else
+	stale    bool           // the reports are from another build than expected
+	files    []fs.FileInfo  // files that were read, except for merged reports in directories
+	errors   []string
 }
 
 // fail records a reason why the result is partial or stale, and the next step for the user.
@@ -83,6 +85,8 @@ func (s *reportSet) loadFile(path string, inDirectory bool) {
 		s.fail("wait for its shard to finish, or run the shard again if it was killed", "the report %s is empty", path)
 	case err != nil:
 		s.fail(notReport, "%s is not a valid report: %v", path, err)
+	case len(r.Canaries) > 0:
+		s.canaries = append(s.canaries, r)
 	default:
 		s.reports = append(s.reports, r)
 	}
@@ -99,6 +103,12 @@ func (r *shardReport) parse(text []byte) (err error) {
 	if r.Command != "fuzz" {
 		return fmt.Errorf(`its field "command" is %q instead of "fuzz"`, r.Command)
 	}
+	if r.Version != reportVersion {
+		return fmt.Errorf("it has version %d, but this binary reads version %d", r.Version, reportVersion)
+	}
+	if _, err := profileOf(r.Profile); err != nil {
+		return fmt.Errorf("unknown profile %q", r.Profile)
+	}
 	if r.index, r.shards, err = parseShard(r.Shard); err != nil {
 		return fmt.Errorf("invalid shard %q", r.Shard)
 	}
@@ -110,7 +120,7 @@ func (r *shardReport) parse(text []byte) (err error) {
 
 // checkOutputs returns a usage error if writing the merged reports would overwrite an input.
 func (s *reportSet) checkOutputs(files reportFiles) error {
-	for _, name := range []string{files.json, files.junit} {
+	for _, name := range files.paths() {
 		if info, err := os.Stat(name); err == nil && s.contains(info) {
 			return usagef("%s is both an input and an output\n  next: write the merged report to another file", name)
 		}
@@ -119,16 +129,7 @@ func (s *reportSet) checkOutputs(files reportFiles) error {
 }
 
 // flags returns the flags of the fuzz command that all shards of a sweep have in common.
-func (r *shardReport) flags() string {
-	flags := "--profile " + r.Profile + " " + r.Extent
-	if r.Options != "" {
-		flags += " --options " + r.Options
-	}
-	if r.Inject != "" {
-		flags += " --inject " + r.Inject
-	}
-	return flags
-}
+func (r *shardReport) flags() string { return r.runFlags() + " " + r.Extent }
 
 // sweep returns a description that is equal for two reports if they may belong to the same sweep.
 func (r *shardReport) sweep() string {
@@ -234,6 +235,7 @@ func (s *reportSet) checkCommit(want string) error {
 	if want != "" {
 		// A report contains only the first digits of the hash.
 		if want != r.Commit && want[:min(len(want), commitDigits)] != r.Commit {
+			s.stale = true
 			s.fail(fmt.Sprintf("run all shards again at that commit, or check that --commit has at least %d digits", commitDigits),
 				"the reports are from commit %s, but --commit is %s", r.Commit, want)
 		}
@@ -244,6 +246,7 @@ func (s *reportSet) checkCommit(want string) error {
 		return fmt.Errorf("hashing the executable to compare it with the reports: %w", err)
 	}
 	if r.Commit != commit() || r.Binary != binary {
+		s.stale = true
 		s.fail("run all shards again with this binary, or pass --commit "+r.Commit+" to accept these reports",
 			"the reports are from %s, but this binary is from %s", describeBuild(r.Commit, r.Binary), describeBuild(commit(), binary))
 	}

@@ -68,16 +68,17 @@ func startWorker(args ...string) (*worker, error) {
 	return w, nil
 }
 
-// run sends a seed to the worker and waits for the result. If the worker dies or hangs, the result
+// run sends a task to the worker and waits for the result. If the worker dies or hangs, the result
 // is a failure named checkDied or checkHung. If usable is false, the caller must discard the
 // worker. This happens after such a failure and after any error, including cancellation of ctx.
-func (w *worker) run(ctx context.Context, seed uint64, limit time.Duration) (a *seedResult, usable bool, err error) {
+func (w *worker) run(ctx context.Context, task seedTask, limit time.Duration) (a *seedResult, usable bool, err error) {
+	seed := task.Seed
 	stop := context.AfterFunc(ctx, func() { _ = w.cmd.Process.Kill() }) // the process may have exited already
 	defer stop()
 	watch := startWatchdog(w.cmd.Process, limit)
 	defer watch.end()
 	a = &seedResult{}
-	err = json.NewEncoder(w.in).Encode(seedTask{Seed: seed})
+	err = json.NewEncoder(w.in).Encode(task)
 	if err == nil {
 		err = w.results.Decode(a)
 	}

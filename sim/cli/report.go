@@ -67,6 +67,28 @@ func printFailure(w io.Writer, run string, f *cluster.Failure) {
 	}
 }
 
+// protocolProcedure is the address of the procedure for changing the protocol.
+const protocolProcedure = "https://github.com/openvstorage/arakoon-go/blob/main/docs/internals/proof.md" +
+	"#changing-the-protocol"
+
+// harmSearch returns the command that searches for a violation that a client can observe, in a build with the
+// given injected bugs.
+func harmSearch(inject string) string {
+	command := program + " fuzz --observable --for 10m --jobs 2"
+	if inject != "" {
+		command += " --inject " + inject
+	}
+	return command
+}
+
+// printHarmSearch prints the next steps after the failure of an internal check, and nothing for other checks.
+func printHarmSearch(w io.Writer, id, inject string) {
+	if check.Named(id).Internal() {
+		fmt.Fprintf(w, "\n  This check is internal. To search for harm that a client can observe, run\n    %s\n"+
+			"  If you have changed the protocol on purpose, follow\n    %s\n", harmSearch(inject), protocolProcedure)
+	}
+}
+
 // A hint is a suggested file or command, with a description of what it shows.
 type hint struct{ what, shows string }
 
@@ -107,6 +129,12 @@ func exitForCheck(id string) exitError {
 		check.Performance: exitPerformance}[classOf(id)]
 }
 
+// These are the values of outcome.Saved.
+const (
+	savedSchedule = "schedule"
+	savedSeed     = "seed"
+)
+
 // outcome is the JSON representation of a run's result.
 type outcome struct {
 	Run       string            `json:"run"`
@@ -125,6 +153,13 @@ type outcome struct {
 	Page      string            `json:"page,omitempty"` // path of the HTML timeline, if one was written
 	Schedule  string            `json:"schedule,omitempty"`
 	Commit    string            `json:"commit"`
+
+	// Pattern is set by fuzz. Together with Check, it selects the group of the failure.
+	Pattern string `json:"pattern,omitempty"`
+	// Saved is "schedule" or "seed" if the run is such a replay of a saved failure. SavedOptions is then the value of
+	// --options in the sweep that has found it.
+	Saved        string `json:"saved,omitempty"`
+	SavedOptions string `json:"saved_options,omitempty"`
 
 	// FaultList is set by the commands that execute a single run, if that run fails.
 	FaultList *faultListing `json:"fault_list,omitempty"`

@@ -11,17 +11,25 @@ import (
 
 // reportFiles holds the paths of the reports that the fuzz and merge commands write. An empty path
 // disables that report.
-type reportFiles struct{ json, junit string }
+type reportFiles struct {
+	json, junit, markdown string
+	link                  string // address of the timelines, see markdown.link
+}
+
+func (f *reportFiles) paths() []string { return []string{f.json, f.junit, f.markdown} }
 
 func (f *reportFiles) flags(flags *pflag.FlagSet) {
 	flags.StringVar(&f.json, "json", "", "write a JSON report to this file")
 	flags.StringVar(&f.junit, "junit", "", "write a JUnit XML report to this file")
+	flags.StringVar(&f.markdown, "summary", "", "write a Markdown summary to this file")
+	flags.StringVar(&f.link, "link", "",
+		"URL to which the summary links a timeline, with {path} for its path (default: a relative link)")
 }
 
 // open verifies that the report files are writable, and leaves them empty. Otherwise a process that
 // is killed would leave the report of an earlier run behind, which could be taken for its result.
 func (f *reportFiles) open() error {
-	for _, name := range []string{f.json, f.junit} {
+	for _, name := range f.paths() {
 		if name == "" {
 			continue
 		}
@@ -36,8 +44,13 @@ func (f *reportFiles) open() error {
 	return nil
 }
 
-// write writes report to the JSON file and suite to the JUnit file, if they were requested.
-func (f *reportFiles) write(report any, suite *junitSuite) error {
+// write writes the requested files. report contains s, and failed holds the failed test cases for JUnit.
+func (f *reportFiles) write(report any, s *sweepResults, failed []junitCase) error {
+	if f.markdown != "" {
+		if err := os.WriteFile(f.markdown, []byte(markdownOf(s, f)), 0o644); err != nil {
+			return err
+		}
+	}
 	if f.json != "" {
 		file, err := os.Create(f.json)
 		if err != nil {
@@ -54,7 +67,7 @@ func (f *reportFiles) write(report any, suite *junitSuite) error {
 	if f.junit == "" {
 		return nil
 	}
-	text, err := xml.MarshalIndent(suite, "", "  ")
+	text, err := xml.MarshalIndent(junitOf(s, failed), "", "  ")
 	if err != nil {
 		return err
 	}
@@ -97,6 +110,16 @@ func junitOf(s *sweepResults, failed []junitCase) *junitSuite {
 	suite := &junitSuite{Name: "arakoon-sim " + s.Command, Time: fmt.Sprintf("%.1f", s.Seconds)}
 	suite.Cases = append(suite.Cases, junitCase{Name: "seeds", Time: suite.Time,
 		Output: fmt.Sprintf("commit %s: %d seeds, %d events, %s virtual seconds", s.Commit, s.Seeds, s.Stats.Events, s.Virtual)})
+	for _, text := range s.Errors {
+		failed = append(failed, junitCase{Name: "reports: " + firstLine(text),
+			Failure: &junitFailure{Kind: "incomplete", Message: firstLine(text), Text: text}})
+	}
+	for _, c := range s.Canaries {
+		if !c.Found {
+			failed = append(failed, junitCase{Name: "canary: " + c.Bug,
+				Failure: &junitFailure{Kind: "canary", Message: c.String(), Text: c.String()}})
+		}
+	}
 	suite.Cases = append(suite.Cases, failed...)
 	for _, miss := range s.Misses {
 		suite.Cases = append(suite.Cases, junitCase{Name: "target: " + miss,

@@ -91,14 +91,12 @@ func replayCommand() *cobra.Command {
 
 func goOnFlag(cmd *cobra.Command) {
 	cmd.Flags().Bool("go-on", false, "continue after a check fails, and report later failures too")
-	cmd.Flags().Bool("no-spec", false, "ignore the check spec-step, to show the damage that a wrong step causes later")
+
 }
 
 func runOne(cmd *cobra.Command, w *cluster.World, trace bool) cluster.Result {
 	w.Replay = true
-	if on, _ := cmd.Flags().GetBool("no-spec"); on {
-		w.Ignored = "spec-step"
-	}
+
 	if on, _ := cmd.Flags().GetBool("go-on"); on {
 		w.ContinueAfterFailure()
 	}
@@ -145,13 +143,12 @@ func report(cmd *cobra.Command, src *source, r *cluster.Result) error {
 			printFailure(out, run, &r.Also[i])
 		}
 		printFaults(out, faultsOf(r))
-		// Repeat these flags, so that the suggested commands reproduce the same failures.
+		// Repeat this flag, so that the suggested commands reproduce the same failures.
 		whole := name
-		for _, flag := range []string{"go-on", "no-spec"} {
-			if on, _ := cmd.Flags().GetBool(flag); on {
-				whole += " --" + flag
-			}
+		if on, _ := cmd.Flags().GetBool("go-on"); on {
+			whole += " --go-on"
 		}
+		printHarmSearch(out, r.Failure.Check, injectedBugs(cmd))
 		printHints(out, hint{program + " show " + whole + " --html page.html", "timeline of the run"},
 			hint{program + " shrink " + name + " --out min.schedule", "a smaller run that fails in the same way"},
 			hint{program + " replay " + whole, "the full trace"})

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/openvstorage/arakoon-go/sim/internal/check"
 )
@@ -9,44 +10,64 @@ import (
 // A runner executes seeds on one worker process at a time. It replaces the worker after a crash or
 // hang, and before it runs a seed for the second time.
 type runner struct {
-	h   *fuzzer
-	ctx context.Context
-	w   *worker
+	h      *fuzzer
+	ctx    context.Context
+	inject string // bugs that the workers inject
+	w      *worker
 }
 
-// runSeed runs a seed and records the result. If twice is set or the seed fails, it runs the seed
-// again and verifies that both runs are identical. The second run uses a new process, so that it
-// has a different map iteration order and memory layout.
+// runSeed runs a seed and records the result.
 func (c *runner) runSeed(seed uint64, twice bool) error {
-	a, err := c.run(seed)
+	task := seedTask{Seed: seed}
+	a, twice, err := c.runChecked(task, twice)
 	if err != nil {
 		return err
 	}
-	twice = (twice || a.Failure != nil) && !a.unfinished()
-	if twice {
-		c.stopWorker()
-		second, err := c.run(seed)
+	if a.Invalid != "" {
+		return fmt.Errorf("seed %d: %s", seed, a.Invalid)
+	}
+	if c.h.canary && a.Failure != nil {
+		unrelated, err := c.failsWithoutBug(task)
 		if err != nil {
 			return err
 		}
-		a.Busy += second.Busy
-		if f := check.Deterministic(a.result(), second.result()); f != nil {
-			a.Failure = f
+		if unrelated {
+			c.h.log(fmt.Sprintf("%s also fails without the injected bug, and does not count", runID{c.h.profile, seed}))
+			a.Failure = nil
 		}
 	}
 	return c.h.addResult(a, twice)
 }
 
-// run executes the seed on the current worker, starting a worker if there is none.
-func (c *runner) run(seed uint64) (*seedResult, error) {
+// runChecked runs a task. If twice is set or the run fails, it runs the task again and verifies that both runs are
+// identical. The second run uses a new process, so that it has a different map iteration order and memory layout.
+func (c *runner) runChecked(task seedTask, twice bool) (a *seedResult, repeated bool, err error) {
+	a, err = c.run(task)
+	if err != nil || !twice && a.Failure == nil || a.unfinished() {
+		return a, false, err
+	}
+	c.stopWorker()
+	second, err := c.run(task)
+	if err != nil {
+		return nil, false, err
+	}
+	a.Busy += second.Busy
+	if f := check.Deterministic(a.result(), second.result()); f != nil {
+		a.Failure = f
+	}
+	return a, true, nil
+}
+
+// run executes the task on the current worker, starting a worker if there is none.
+func (c *runner) run(task seedTask) (*seedResult, error) {
 	if c.w == nil {
-		w, err := startWorker("--profile", c.h.profile.name, "--options", c.h.options, "--inject", c.h.inject)
+		w, err := startWorker("--profile", c.h.profile.name, "--options", c.h.options, "--inject", c.inject)
 		if err != nil {
 			return nil, err
 		}
 		c.w = w
 	}
-	a, usable, err := c.w.run(c.ctx, seed, c.h.limit)
+	a, usable, err := c.w.run(c.ctx, task, c.h.limit)
 	if !usable {
 		c.w = nil
 	}

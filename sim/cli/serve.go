@@ -49,10 +49,8 @@ func serveRun(cmd *cobra.Command, src *source, port uint16) error {
 		Inject:   injectBugs,
 		Run:      func(w *cluster.World) cluster.Result { return runOne(cmd, w, false) },
 	}
-	for _, flag := range []string{"go-on", "no-spec"} {
-		if on, _ := cmd.Flags().GetBool(flag); on {
-			simulator.Command += " --" + flag
-		}
+	if on, _ := cmd.Flags().GetBool("go-on"); on {
+		simulator.Command += " --go-on"
 	}
 	handler, err := editorHandler(simulator)
 	if err != nil {

@@ -1,9 +1,11 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"os"
-	"strings"
+	"path/filepath"
+	"regexp"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -26,11 +28,14 @@ func shrinkCommand() *cobra.Command {
 		Short: "Reduce a failing run to a short schedule",
 		Example: `  arakoon-sim shrink 42 --out lost.schedule
   arakoon-sim shrink lost.schedule --events 0 --out lost.schedule
-  arakoon-sim shrink ci:42 --out sim/internal/replay/testdata/lost.schedule --cause "a promise is not written" --test Lost`,
+  arakoon-sim shrink ci:42 --test lost-promise --cause "a promise is not written"`,
 		Long: `Searches for a smaller run that fails the same check. It first tries a shorter fault phase
 and fewer fault classes, nodes, clients and operations. It then removes faults and delays,
 replaces faults with simpler ones, and reduces their values. If an expectation fails, the
-steps and options stay. The same --events and --runs produce the same result.`,
+steps and options stay. The same --events and --runs produce the same result.
+
+With --test NAME, the schedule becomes a regression test in ` + testDir + `.
+That also works for a schedule file whose bug has been fixed in the meantime.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := src.load(cmd, args); err != nil {
@@ -44,6 +49,9 @@ steps and options stay. The same --events and --runs produce the same result.`,
 				deadline := time.Now().Add(span)
 				budget.Stop = func() bool { return time.Now().After(deadline) }
 			}
+			if test != "" {
+				return saveTest(cmd, rec, budget, test, cause)
+			}
 			budget.Progress = shrinkProgress(cmd, file)
 			s, err := replay.Shrink(rec, budget)
 			if err != nil {
@@ -53,7 +61,7 @@ steps and options stay. The same --events and --runs produce the same result.`,
 			if cause != "" {
 				s.Cause = cause
 			}
-			return printShrunk(cmd, &s, file, test)
+			return printShrunk(cmd, &s, file)
 		},
 	}
 	src.flags(cmd)
@@ -63,7 +71,8 @@ steps and options stay. The same --events and --runs produce the same result.`,
 	cmd.Flags().BoolVar(&budget.AnyCheck, "any-check", false, "accept smaller runs that fail a different check")
 	cmd.Flags().StringVar(&file, "out", "", "write the schedule to this file, and update it during the search")
 	cmd.Flags().StringVar(&cause, "cause", "", "root cause to record in the header of the schedule")
-	cmd.Flags().StringVar(&test, "test", "", "print a Go regression test with this name for package sim/internal/replay")
+	cmd.Flags().StringVar(&test, "test", "", "save the schedule as the regression test with this name (requires --cause)")
+	cmd.MarkFlagsMutuallyExclusive("test", "out")
 	return cmd
 }
 
@@ -85,7 +94,7 @@ func shrinkProgress(cmd *cobra.Command, file string) func(*replay.Shrunk) {
 	}
 }
 
-func printShrunk(cmd *cobra.Command, s *replay.Shrunk, file, test string) error {
+func printShrunk(cmd *cobra.Command, s *replay.Shrunk, file string) error {
 	out := cmd.OutOrStdout()
 	if file != "" {
 		if err := os.WriteFile(file, []byte(s.Text()), 0o644); err != nil {
@@ -94,23 +103,51 @@ func printShrunk(cmd *cobra.Command, s *replay.Shrunk, file, test string) error 
 	} else {
 		fmt.Fprint(out, s.Text())
 	}
-	if test != "" {
-		fmt.Fprint(out, goTest(test, file, s))
-	}
+
 	fmt.Fprintf(out, "shrink seed=%d check=%s decisions_before=%d decisions=%d events_before=%d events=%d runs=%d minimal=%t\n",
 		s.Seed, s.Check, s.Before.Decisions, s.After.Decisions, s.Before.Events, s.After.Events, s.Runs, s.Minimal)
 	return nil
 }
 
-// goTest returns the source of a regression test for package sim/internal/replay that replays the
-// schedule from that package's testdata directory.
-func goTest(name, file string, s *replay.Shrunk) string {
-	base := file[strings.LastIndexByte(file, '/')+1:]
-	if base == "" {
-		base = strings.ToLower(name) + ".schedule"
+// testDir is the directory, relative to the repository, whose schedules TestSchedules replays.
+const testDir = "sim/internal/replay/testdata"
+
+var testName = regexp.MustCompile(`^[a-z0-9]+(-[a-z0-9]+)*$`)
+
+// saveTest writes rec to testDir. It shrinks rec if it still fails, and refuses a run that has never failed.
+func saveTest(cmd *cobra.Command, rec replay.Recording, budget replay.Budget, name, cause string) error {
+	file := filepath.Join(testDir, name+".schedule")
+	cause = cmp.Or(cause, rec.Cause)
+	_, dirErr := os.Stat(testDir)
+	_, fileErr := os.Stat(file)
+	switch {
+	case !testName.MatchString(name):
+		return usagef("invalid --test %s: expected lower-case words joined by hyphens, such as lost-promise", name)
+	case cause == "":
+		return usagef(`a regression test states the cause of its failure: add --cause "TEXT"`)
+	case dirErr != nil:
+		return usagef("%v\n  next: run the command in the root directory of the repository", dirErr)
+	case fileErr == nil:
+		return usagef("%s already exists\n  next: choose another name", file)
+	case rec.Check == "":
+		return usagef("the run does not fail\n  next: check out the commit at which it has failed, or pass its schedule")
 	}
-	return fmt.Sprintf(`
-// Regression test for a failure of %s: %s
-func Test%s(t *testing.T) { replaysClean(t, %q) }
-`, s.Check, s.Message, name, base)
+	next := "It fails until the bug is fixed."
+	if r := rec.Replay(); r.Failure == nil {
+		rec.MarkOptional(&r)
+		next = "It passes with this build. Verify that it fails without the fix, because another change may have altered the run."
+	} else {
+		s, err := replay.Shrink(rec, budget)
+		if err != nil {
+			return err
+		}
+		rec = s.Recording
+		rec.Commit = commit()
+	}
+	rec.Cause = cause
+	if err := os.WriteFile(file, []byte(rec.Text()), 0o644); err != nil {
+		return err
+	}
+	fmt.Fprintf(cmd.OutOrStdout(), "Wrote %s. %s\n  next: go test ./sim/internal/replay -run TestSchedules\n", file, next)
+	return nil
 }

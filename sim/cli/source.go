@@ -31,10 +31,33 @@ type source struct {
 // runArg is the syntax of the argument that identifies a run, for usage lines.
 const runArg = "SEED | PROFILE:SEED | FILE[:SEED]"
 
-// flags registers the --seed and --options flags on cmd.
+// flags registers the flags that select and modify the run.
 func (s *source) flags(cmd *cobra.Command) {
 	cmd.Flags().String("seed", "", "run to use, as an alternative to the argument")
 	cmd.Flags().StringVar(&s.options, "options", "", "override the run's options: name=value,…")
+	checkFlags(cmd)
+}
+
+// checkFlags registers the flags that turn checks off. Each is short for the option of the same name, so that
+// schedules and replay commands retain it.
+func checkFlags(cmd *cobra.Command) {
+	cmd.Flags().Bool("no-spec", false, "ignore the check spec-step, to show the damage that a wrong step causes later")
+	cmd.Flags().Bool("observable", false, "ignore the internal checks, and fail only if a client can observe a violation")
+}
+
+// applyCheckFlags adds the options for the flags of checkFlags to --options.
+func applyCheckFlags(cmd *cobra.Command) error {
+	flags := cmd.Flags()
+	for _, name := range []string{"no-spec", "observable"} {
+		if on, _ := flags.GetBool(name); !on {
+			continue
+		}
+		options, _ := flags.GetString("options")
+		if err := flags.Set("options", strings.TrimPrefix(options+","+name+"=true", ",")); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // load resolves the command's argument, which is a seed such as 42, a profile and seed such as

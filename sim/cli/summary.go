@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -33,26 +34,51 @@ func (h *fuzzer) progress() string {
 	return line
 }
 
+// reportVersion is the version of the JSON reports and of the history. It changes when a field that
+// docs/guides/fuzz-in-ci.md documents is removed or changes its meaning.
+const reportVersion = 1
+
 // sweepResults holds the fields that the JSON reports of the fuzz and merge commands have in common.
 type sweepResults struct {
-	Command  string            `json:"command,omitempty"` // "fuzz" or "merge"
-	Commit   string            `json:"commit"`
-	Profile  string            `json:"profile"`
-	Options  string            `json:"options,omitempty"`
-	Inject   string            `json:"inject,omitempty"`
-	Seconds  float64           `json:"seconds"`
-	Seeds    uint64            `json:"seeds"`
-	Focused  uint64            `json:"focused_runs"`
-	Twice    uint64            `json:"seeds_run_twice"`
-	Virtual  string            `json:"virtual_seconds"`
-	Stats    cluster.Stats     `json:"stats"`
-	Faults   map[string]uint64 `json:"faults"`
-	Marks    map[string]uint64 `json:"marks"`
-	Failures []outcome         `json:"failures"`
+	Version int     `json:"version"`
+	Command string  `json:"command,omitempty"` // "fuzz" or "merge"
+	Commit  string  `json:"commit"`
+	Profile string  `json:"profile"`
+	Options string  `json:"options,omitempty"`
+	Inject  string  `json:"inject,omitempty"`
+	Seconds float64 `json:"seconds"`
+	seedCounts
+	Focused     uint64            `json:"focused_runs"`
+	Twice       uint64            `json:"seeds_run_twice"`
+	IgnoredRuns uint64            `json:"runs_with_ignored_failures"` // includes the focused runs
+	Virtual     string            `json:"virtual_seconds"`
+	Stats       cluster.Stats     `json:"stats"`
+	Faults      map[string]uint64 `json:"faults"`
+	Marks       map[string]uint64 `json:"marks"`
+	Substantial substantialSeeds  `json:"seeds_with"`
 	targetResults
 	searchCounts // includes the focused runs
 
 	Exceptions exception.Runs `json:"runs_per_exception"` // includes the focused runs
+
+	Failures []outcome       `json:"failures"`
+	Groups   []failureGroup  `json:"groups"`
+	History  *historyResults `json:"history,omitempty"`
+	Canaries []canaryResult  `json:"canaries,omitempty"`
+	// Errors lists the reasons why the result is partial or stale, each with the next step.
+	Errors []string `json:"errors"`
+}
+
+// runFlags returns the flags of the fuzz command that determine the run of each seed.
+func (s *sweepResults) runFlags() string {
+	flags := "--profile " + s.Profile
+	if s.Options != "" {
+		flags += " --options " + s.Options
+	}
+	if s.Inject != "" {
+		flags += " --inject " + s.Inject
+	}
+	return flags
 }
 
 // searchCounts counts the searches for a linearization, and those that have exceeded their limit.
@@ -61,13 +87,28 @@ type searchCounts struct {
 	Undecided uint64 `json:"undecided_searches"`
 }
 
-// exitForFailures returns the exitError for the most severe failure. There must be at least one.
-func (s *sweepResults) exitForFailures() exitError {
-	code := exitError(exitPerformance)
-	for _, o := range s.Failures {
-		code = min(code, exitForCheck(o.Check))
+// exit returns the exitError for the most serious result, or nil if the sweep has passed.
+func (s *sweepResults) exit() error {
+	switch {
+	case len(s.Groups) > 0:
+		code := exitError(exitPerformance)
+		for _, g := range s.Groups {
+			code = min(code, exitForCheck(g.Check))
+		}
+		return code
+	case len(s.Errors) > 0:
+		return exitError(exitCodeUnwrapped)
+	case len(s.Misses) > 0 || s.missedCanary():
+		return exitError(exitCoverage)
+	default:
+		return nil
 	}
-	return code
+}
+
+func (s *sweepResults) printErrors(out io.Writer) {
+	for _, text := range s.Errors {
+		fmt.Fprintf(out, "arakoon-sim: %s\n", text)
+	}
 }
 
 // printChecks prints the uses of the exceptions, the undecided searches, and the failures of each class.
@@ -77,6 +118,9 @@ func (s *sweepResults) printChecks(out io.Writer) {
 		fmt.Fprintf(out, " %s=%d", e.Name, s.Exceptions[e.Name])
 	}
 	fmt.Fprintf(out, "\nsearches for a linearization: total=%d undecided=%d\n", s.Searches, s.Undecided)
+	if s.IgnoredRuns > 0 {
+		fmt.Fprintf(out, "runs in which an ignored check has failed: %d\n", s.IgnoredRuns)
+	}
 	var failed [check.Performance + 1]int
 	for _, o := range s.Failures {
 		failed[classOf(o.Check)]++
@@ -88,12 +132,14 @@ func (s *sweepResults) printChecks(out io.Writer) {
 // summary is the result of the fuzz command, in the format that --json writes.
 type summary struct {
 	sweepResults
-	Binary      string  `json:"binary,omitempty"` // see binaryHash
-	Extent      string  `json:"seed_flags"`       // see fuzzer.extent
-	From        uint64  `json:"from"`
-	Shard       string  `json:"shard,omitempty"`
-	Jobs        int     `json:"jobs"`
-	CPUSeconds  float64 `json:"cpu_seconds"` // of all runs, like the two rates
+	ID       string   `json:"id"`                 // random, to recognize a report that is merged twice
+	Replayed []string `json:"replayed,omitempty"` // IDs of the saved failures that were replayed
+	Binary   string   `json:"binary,omitempty"`   // see binaryHash
+	Extent   string   `json:"seed_flags"`         // see fuzzer.extent
+	From     uint64   `json:"from"`
+	Shard    string   `json:"shard,omitempty"`
+	Jobs     int      `json:"jobs"`
+
 	EventRate   float64 `json:"events_per_core_second"`
 	VirtualRate float64 `json:"virtual_per_core_second"`
 	Median      medians `json:"median_per_seed"`
@@ -112,11 +158,13 @@ type medians struct {
 func (h *fuzzer) summary(interrupted bool) *summary {
 	wall := time.Since(h.start)
 	s := &summary{
-		sweepResults: sweepResults{Commit: commit(), Profile: h.profile.name, Options: h.options, Inject: h.inject,
-			Seconds: wall.Seconds(), Seeds: h.seeds, Focused: h.focused, Twice: h.twice, Virtual: seconds(h.virtual), Stats: h.stats,
-			Faults: map[string]uint64{}, Marks: map[string]uint64{}, Failures: []outcome{}},
-		Binary: h.binary, Extent: h.extent, From: h.from, Shard: h.shard, Jobs: h.jobs,
-		EventRate: h.cost.eventRate(), VirtualRate: h.cost.virtualRate(), CPUSeconds: h.cost.busy.Seconds(),
+		sweepResults: sweepResults{Version: reportVersion, Commit: commit(), Profile: h.profile.name, Options: h.options,
+			Inject: h.inject, Seconds: wall.Seconds(), Focused: h.focused, Twice: h.twice, IgnoredRuns: h.ignoredRuns,
+			seedCounts: seedCounts{Seeds: h.seeds, FailedSeeds: h.failedSeeds(), CPUSeconds: h.cost.busy.Seconds()},
+			Virtual:    seconds(h.virtual), Stats: h.stats, Substantial: h.substantial(h.profile),
+			Faults: map[string]uint64{}, Marks: map[string]uint64{}, Failures: []outcome{}, Errors: []string{}},
+		ID: rand.Text(), Replayed: h.replayed, Binary: h.binary, Extent: h.extent, From: h.from, Shard: h.shard,
+		Jobs: h.jobs, EventRate: h.cost.eventRate(), VirtualRate: h.cost.virtualRate(),
 		Median: medians{medianOf(h.events), medianOf(h.elections), medianOf(h.powerLosses)}, Interrupted: interrupted}
 	if h.err != nil && !errors.Is(h.err, context.Canceled) {
 		s.Error = h.err.Error()
@@ -129,16 +177,51 @@ func (h *fuzzer) summary(interrupted bool) *summary {
 	for _, m := range cluster.Marks() {
 		s.Marks[m.String()] = h.marks[m]
 	}
-	s.targetResults = h.checkTargets(interrupted)
+	s.checkTargets(h.profile, h.whySkipTargets(interrupted), h.requireCoverage)
 	for i := range h.failed {
-		f := &h.failed[i]
-		o := outcomeOf(&f.Result, f.name)
-		o.Page = f.page
-		o.Schedule = f.schedule
-		o.ScheduleEvents = f.events
-		s.Failures = append(s.Failures, o)
+		s.Failures = append(s.Failures, h.failed[i].outcome())
+	}
+	s.Groups = groupFailures(s.Failures)
+	if h.canary {
+		s.Canaries = []canaryResult{canaryOf(&s.sweepResults)}
+		s.Groups = []failureGroup{}
+	}
+	if interrupted || s.Error != "" {
+		s.Errors = append(s.Errors, fmt.Sprintf("the sweep stopped after %s: %s\n  next: run it again",
+			counted(s.Seeds, "seed"), cmp.Or(s.Error, "it was interrupted")))
+	}
+	if h.history != nil {
+		h.history.add(&s.sweepResults, []*summary{s}, time.Now())
 	}
 	return s
+}
+
+// whySkipTargets returns the reason why the fuzzer checks no coverage target, or "" if it checks them.
+func (h *fuzzer) whySkipTargets(interrupted bool) string {
+	if _, shards, _ := parseShard(h.shard); shards > 1 {
+		return "merge checks them on the totals of all shards"
+	}
+	if interrupted {
+		return "the command was interrupted"
+	}
+	return ""
+}
+
+func (f *failedSeed) outcome() outcome {
+	o := outcomeOf(&f.Result, f.name)
+	o.Run = f.run
+	o.Pattern = f.pattern
+	o.Page = f.page
+	o.Schedule = f.schedule
+	o.ScheduleEvents = f.events
+	if f.saved != nil {
+		o.SavedOptions = f.saved.Options
+		o.Saved = savedSeed
+	}
+	if f.fromSchedule {
+		o.Saved = savedSchedule
+	}
+	return o
 }
 
 // report writes the report files, prints the summary, and returns the error that determines the
@@ -147,9 +230,10 @@ func (h *fuzzer) report(cmd *cobra.Command, interrupted error) error {
 	s := h.summary(interrupted != nil)
 	s.Command = "fuzz"
 	out := cmd.OutOrStdout()
-	if err := h.files.write(s, junitOf(&s.sweepResults, seedCases(s.Failures))); err != nil {
+	if err := h.files.write(s, &s.sweepResults, seedCases(s.Failures)); err != nil {
 		return err
 	}
+	s.printErrors(cmd.ErrOrStderr())
 	if asJSON(cmd) {
 		if err := printJSON(out, s); err != nil {
 			return err
@@ -157,18 +241,10 @@ func (h *fuzzer) report(cmd *cobra.Command, interrupted error) error {
 	} else {
 		h.print(out, s, verbose(cmd))
 	}
-	switch {
-	case len(s.Failures) > 0:
-		return s.exitForFailures()
-	case interrupted != nil:
+	if interrupted != nil && len(s.Groups) == 0 {
 		return interrupted
-	case h.err != nil:
-		return h.err
-	case len(s.Misses) > 0:
-		return exitError(exitCoverage)
-	default:
-		return nil
 	}
+	return s.exit()
 }
 
 // print writes the summary as text. The last line contains the statistics or, if a seed failed, a
@@ -177,9 +253,11 @@ func (h *fuzzer) print(out io.Writer, s *summary, all bool) {
 	if all {
 		h.printCounters(out, s)
 	}
-	if s.Error != "" {
-		fmt.Fprintf(out, "error: %s\n", s.Error)
+	if h.canary {
+		s.printCanaries(out)
+		return
 	}
+	s.printHistory(out)
 	if len(h.failed) == 0 && s.Seeds+s.Focused > 0 {
 		fmt.Fprintf(out, "No failures in %d runs (%v of simulated time) and %d short focused runs.\n",
 			s.Seeds, time.Duration(h.virtual).Round(time.Second), s.Focused)

@@ -3,7 +3,6 @@ package cli
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
@@ -27,6 +26,7 @@ type tally struct {
 	cost    cost
 	failed  []failedSeed
 
+	ignoredRuns  uint64         // runs in which an ignored check has failed, including the focused runs
 	exceptions   exception.Runs // includes the focused runs
 	searchCounts                // includes the focused runs
 
@@ -37,8 +37,11 @@ type tally struct {
 // failedSeed is the result of a seed that failed, with its artifacts.
 type failedSeed struct {
 	cluster.Result
-	run  string // run ID, such as "ci:42"
-	name string // command-line arguments that reproduce the run
+	run          string        // run ID, such as "ci:42"
+	name         string        // command-line arguments that reproduce the run
+	pattern      string        // see failureGroup
+	saved        *savedFailure // the failure of the history that was replayed, or nil for a fresh seed
+	fromSchedule bool          // the run is the schedule of saved, and not its seed
 	artifacts
 }
 
@@ -48,6 +51,9 @@ func (t *tally) add(a *seedResult, twice bool) {
 	t.Searches += a.Stats.Searches
 	t.Undecided += a.Stats.Undecided
 	t.exceptions = t.exceptions.With(a.Exceptions)
+	if a.FirstIgnored != "" {
+		t.ignoredRuns++
+	}
 	if config.IsFocused(a.Seed) {
 		t.focused++
 		t.focusedFaults.Add(a.Faults)
@@ -81,49 +87,26 @@ func (t *tally) rates(wall time.Duration) string {
 		t.seeds, float64(t.seeds)/max(wall.Seconds(), 0.001), t.cost.eventRate(), t.cost.virtualRate(), len(t.failed))
 }
 
-// misses returns a description of each coverage target of p that was missed. It returns nil if too
-// few seeds have run for the targets to apply.
-func (t *tally) misses(p *profile) []string {
-	if t.seeds < p.targetsFrom {
-		return nil
+// substantial counts the seeds that did enough work for the targets of p.
+func (t *tally) substantial(p *profile) substantialSeeds {
+	atLeast := func(values []uint64, want uint64) (count uint64) {
+		for _, v := range values {
+			if v >= want {
+				count++
+			}
+		}
+		return count
 	}
-	var all []string
-	if _, never := faultList(&t.faults); never != nil && t.seeds >= p.classes {
-		all = append(all, "never injected: "+strings.Join(never, ", "))
-	}
-	if p.marks {
-		all = append(all, t.rareMarks()...)
-	}
-	if p.events > 0 {
-		all = append(all, t.lowMedians(p)...)
-	}
-	return all
+	return substantialSeeds{atLeast(t.events, p.events), atLeast(t.elections, 1), atLeast(t.powerLosses, 1)}
 }
 
-// rareMarks returns a description of each situation that too few seeds reached to meet its coverage
-// target.
-func (t *tally) rareMarks() []string {
-	var all []string
-	for _, m := range cluster.Marks() {
-		if want := m.Required(t.seeds); t.marks[m] < want {
-			all = append(all, fmt.Sprintf("mark %v: %d seeds, want at least %d (%s)", m, t.marks[m], want, m.Meaning()))
+// failedSeeds returns the number of seeds whose run or one of whose focused runs has failed. Replays do not count.
+func (t *tally) failedSeeds() uint64 {
+	seeds := map[uint64]bool{}
+	for i := range t.failed {
+		if f := &t.failed[i]; f.saved == nil {
+			seeds[f.Seed-config.SameFocus(f.Seed, 0)] = true
 		}
 	}
-	return all
-}
-
-// lowMedians describes the per-seed medians of events, elections and power losses that are below
-// their targets.
-func (t *tally) lowMedians(p *profile) []string {
-	var all []string
-	for _, g := range []struct {
-		what string
-		got  uint64
-		want uint64
-	}{{"events", medianOf(t.events), p.events}, {"elections", medianOf(t.elections), 1}, {"power losses", medianOf(t.powerLosses), 1}} {
-		if g.got < g.want {
-			all = append(all, fmt.Sprintf("median of %s per seed: %d, want at least %d", g.what, g.got, g.want))
-		}
-	}
-	return all
+	return uint64(len(seeds))
 }

@@ -9,24 +9,31 @@ import (
 	"os/signal"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/openvstorage/arakoon-go/sim"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/internal/exception"
+	"github.com/openvstorage/arakoon-go/sim/internal/replay"
 )
 
 // The fuzz command runs seeds in worker subprocesses. This isolates crashes and hangs, and releases
 // any leaked memory when a worker exits. The parent writes one task at a time to the worker's
 // standard input and reads the result from its standard output, both as JSON lines.
 
-// seedTask asks a worker to run one seed.
+// seedTask asks a worker for one run. That is Seed with the worker's profile and options, unless Schedule or Run is set.
 type seedTask struct {
 	Seed uint64 `json:"seed"`
+	// The remaining fields describe the replay of a saved failure.
+	Schedule string `json:"schedule,omitempty"` // text of a schedule
+	Run      string `json:"run,omitempty"`      // run ID
+	Options  string `json:"options,omitempty"`  // overrides for the options of Run
+	// Check is the check that has failed before. The run continues after other failures, which could hide it.
+	Check string `json:"check,omitempty"`
 }
 
 // seedResult is a worker's response to a seedTask.
@@ -43,7 +50,11 @@ type seedResult struct {
 	Virtual   int64              `json:"virtual"`  // simulated time in nanoseconds
 	Busy      time.Duration      `json:"cpu_time"` // CPU time used by the run, in nanoseconds
 
-	Exceptions exception.Uses `json:"exceptions,omitempty"`
+	Exceptions   exception.Uses `json:"exceptions,omitempty"`
+	FirstIgnored string         `json:"ignored,omitempty"` // see cluster.Result
+	Later        bool           `json:"later,omitempty"`   // another check has failed before Failure
+	// Invalid is the reason why this binary cannot replay a saved failure, such as an option that was removed.
+	Invalid string `json:"invalid,omitempty"`
 }
 
 // unfinished reports whether the worker died or hung, in which case only Seed and Failure are set.
@@ -112,30 +123,56 @@ func work(in io.Reader, out io.Writer, p *profile, options string) error {
 		if err != nil {
 			return fmt.Errorf("reading a task: %w", err)
 		}
-		a, err := runTask(t, p, options)
-		if err != nil {
-			return err
-		}
+		a := runTask(t, p, options)
 		if err := results.Encode(a); err != nil {
 			return fmt.Errorf("writing a result: %w", err)
 		}
 	}
 }
 
-func runTask(t seedTask, p *profile, options string) (*seedResult, error) {
-	opts, err := p.optionsOf(t.Seed, options)
-	if err != nil {
-		return nil, err
-	}
+func runTask(t seedTask, p *profile, options string) *seedResult {
 	start := cpuTime()
-	r := sim.RunWith(t.Seed, opts)
-	a := &seedResult{Seed: t.Seed, Failure: r.Failure, Hash: r.Hash, Disks: r.Disks, Decisions: len(r.Decisions),
-		Stats: r.Stats, Faults: r.Faults, Marks: r.Marks, Virtual: r.Virtual, Busy: cpuTime() - start}
-	a.Exceptions = r.Exceptions
-	if r.Failure != nil {
-		a.Options = opts.String()
+	w, err := t.world(p, options)
+	if err != nil {
+		return &seedResult{Seed: t.Seed, Invalid: err.Error()}
 	}
-	return a, nil
+	if t.Check != "" {
+		w.ContinueAfterFailure()
+	}
+	r := w.Run()
+	a := &seedResult{Seed: t.Seed, Failure: r.Failure, Hash: r.Hash, Disks: r.Disks, Decisions: len(r.Decisions),
+		Stats: r.Stats, Faults: r.Faults, Marks: r.Marks, Virtual: r.Virtual, Busy: cpuTime() - start,
+		Exceptions: r.Exceptions, FirstIgnored: r.FirstIgnored}
+	if k := slices.IndexFunc(r.Also, func(f cluster.Failure) bool { return f.Check == t.Check }); k >= 0 {
+		a.Failure = &r.Also[k]
+		a.Later = true
+	}
+	if r.Failure != nil {
+		a.Options = r.Options.String()
+	}
+	return a
+}
+
+// world returns a new world for the task. A schedule runs with the bugs of this worker, whichever its header names.
+func (t seedTask) world(p *profile, options string) (*cluster.World, error) {
+	src := source{id: runID{p, t.Seed}, options: options}
+	switch {
+	case t.Schedule != "":
+		rec, err := replay.ParseRecording("schedule", t.Schedule)
+		if err != nil {
+			return nil, err
+		}
+		w := rec.World()
+		w.Replay = true // as in the command that has verified the schedule
+		return w, nil
+	case t.Run != "":
+		id, ok := parseRunID(t.Run)
+		if !ok {
+			return nil, fmt.Errorf("%q is not a run ID", t.Run)
+		}
+		src = source{id: id, options: t.Options}
+	}
+	return src.world()
 }
 
 // cpuTime returns the CPU time that this process has used so far. Unlike wall-clock time, it does

@@ -53,6 +53,7 @@ func Install(w *cluster.World) *Checker {
 	}
 	w.Checks = c
 	w.Live = c.liveness
+	w.Ignores = ignoredBy(&w.Opts)
 	return c
 }
 

@@ -31,7 +31,7 @@ const (
 
 // checkLinearizable checks the operations of all clients.
 func checkLinearizable(w *cluster.World) {
-	search := len(w.History.Ops) <= searchable || w.Seed%searchShare == 0
+	search := len(w.History.Ops) <= searchable || w.Seed%searchShare == 0 || w.Opts.Observable
 	c := model.Checker{Steps: MaxSearchSteps, Functions: config.Functions()}
 	for _, t := range w.Truths {
 		ops := w.History.OpsOf(t)

@@ -1,6 +1,8 @@
 package check
 
-import "slices"
+import (
+	"slices"
+)
 
 // A Class states what the failure of a check means for users.
 type Class uint8
@@ -22,7 +24,14 @@ type Check struct {
 	Summary     string // one-line statement of the property
 	Explanation string // what a failure means, and its consequences
 	Source      string // file that implements the check, relative to sim/
+	// Observable is true for a guarantee whose violation is evident from the responses to clients, or from the
+	// restore of a backup.
+	Observable bool
 }
+
+// Internal reports whether c is a guarantee about the state or the messages of the nodes. Such a check fails
+// before a client is harmed, and possibly in a run in which no client would be.
+func (c Check) Internal() bool { return c.Class == Safety && !c.Observable && c.Source != "" }
 
 // All returns all checks in display order.
 func All() []Check { return slices.Clone(registry) }
@@ -67,13 +76,13 @@ var registry = []Check{
 	{ID: "stays-fenced", Source: "internal/oracle/check_recovery.go",
 		Summary:     "a node that has learned that its cluster was replaced, or has two histories, never votes, commits or serves consistent reads again",
 		Explanation: "A member of a replaced cluster can still acknowledge updates, which the recovered cluster will never contain."},
-	{ID: "recovery-keeps", Source: "internal/oracle/check_recovery.go",
+	{ID: "recovery-keeps", Observable: true, Source: "internal/oracle/check_recovery.go",
 		Summary:     "a recovery, even if interrupted, keeps every entry of the survivors' logs that it was not told to skip, and lowers neither the revision nor the term",
 		Explanation: "A recovery lost an acknowledged update that had reached a survivor, or lets clients see a revision or a term for the second time."},
-	{ID: "archive-restores", Source: "internal/check/archive_restore.go",
+	{ID: "archive-restores", Observable: true, Source: "internal/check/archive_restore.go",
 		Summary:     "every point that a master's status or the catalog advertises can be restored, by instance and by time, and yields the state of one history",
 		Explanation: "The archive offers a point that cannot be restored, or whose restore yields a state that the cluster never had. An operator would find out only after a disaster."},
-	{ID: "archive-retains", Source: "internal/check/archive_objects.go",
+	{ID: "archive-retains", Observable: true, Source: "internal/check/archive_objects.go",
 		Summary:     "only a master with the lease deletes objects, and never the two newest verified backups or anything that a point within the retention period needs",
 		Explanation: "An object was deleted or replaced that the operator relies on, so a point within the retention period can no longer be restored."},
 	{ID: "archive-continues", Source: "internal/check/archive_restore.go",
@@ -106,7 +115,7 @@ var registry = []Check{
 	{ID: "one-lease-holder", Source: "internal/oracle/check_lease.go",
 		Summary:     "two nodes never hold the master lease at the same instant",
 		Explanation: "Two nodes hold the master lease at the same instant, or the holder would serve a state that is older than one that clients have seen. A read could return stale data."},
-	{ID: "linearizable", Source: "internal/check/linearizable.go",
+	{ID: "linearizable", Observable: true, Source: "internal/check/linearizable.go",
 		Summary:     "the client history is linearizable, according to both a log-order checker and a search-based checker",
 		Explanation: "The client history is not linearizable: no order of the operations produces the observed responses."},
 	{ID: "fresh-reads", Source: "internal/oracle/check_serving.go",
@@ -115,28 +124,28 @@ var registry = []Check{
 	{ID: "reads-after-restart", Source: "internal/oracle/check_restart_reads.go",
 		Summary:     "a restarted node serves no state older than before, unless it has reached no working master for its grace period",
 		Explanation: "A restarted node served a local read too early. A client of that node would see the revision decrease, or miss its own acknowledged update."},
-	{ID: "connection-order", Source: "internal/oracle/check_order.go",
+	{ID: "connection-order", Observable: true, Source: "internal/oracle/check_order.go",
 		Summary:     "the updates of one connection are executed in the order in which they were sent, and its reads see the preceding updates",
 		Explanation: "Updates sent on one connection were executed out of order, or a read on that connection did not reflect exactly the updates sent before it."},
-	{ID: "told-once", Source: "internal/oracle/check_watch.go",
+	{ID: "told-once", Observable: true, Source: "internal/oracle/check_watch.go",
 		Summary:     "a watcher receives every change to its prefix exactly once and in order, whichever nodes serve it",
 		Explanation: "A watcher missed a change, received a change twice, or received a change that never happened. A program that watches its configuration would silently use wrong values."},
-	{ID: "mvcc-responses", Source: "internal/oracle/check_mvcc.go",
+	{ID: "mvcc-responses", Observable: true, Source: "internal/oracle/check_mvcc.go",
 		Summary:     "on every node, MVCC results match the model: consecutive revisions, historical reads, leases",
 		Explanation: "An etcd client received a revision or entries that do not follow from the preceding updates. Its comparisons and range reads cannot be trusted."},
-	{ID: "mvcc-events", Source: "internal/oracle/check_mvcc.go",
+	{ID: "mvcc-events", Observable: true, Source: "internal/oracle/check_mvcc.go",
 		Summary:     "an MVCC watcher receives the model's events up to its reported progress: whole revisions, in order, exactly once, with previous values",
 		Explanation: "An etcd client's watch missed an event, received a wrong event, or received a progress notification too early. The client's cache would be permanently wrong."},
-	{ID: "fence-holds", Source: "internal/oracle/check_mvcc.go",
+	{ID: "fence-holds", Observable: true, Source: "internal/oracle/check_mvcc.go",
 		Summary:     "the fencing tokens of a lock increase, and no holder's fenced write follows a write of a later holder",
 		Explanation: "A program that had lost its lock could still write, or two holders had the same token."},
-	{ID: "client-leases", Source: "internal/oracle/check_client_lease.go",
+	{ID: "client-leases", Observable: true, Source: "internal/oracle/check_client_lease.go",
 		Summary:     "a client's lease lasts for its TTL after the last acknowledged grant or keep-alive, and keep-alives find it until it expires or is revoked, and no longer",
 		Explanation: "A client's lease (TTL) ended while its holder still relied on it, or a keep-alive received a wrong response, so two programs could hold the same lock."},
-	{ID: "lock-service", Source: "internal/oracle/check_lock.go",
+	{ID: "lock-service", Observable: true, Source: "internal/oracle/check_lock.go",
 		Summary:     "a client of the Lock service holds the lock alone until it unlocks, and a call that leaves deletes its own key and no other",
 		Explanation: "Two programs could hold the same lock, or the key of a program that had stopped waiting blocked the lock."},
-	{ID: "exactly-once", Source: "internal/oracle/submissions.go",
+	{ID: "exactly-once", Observable: true, Source: "internal/oracle/submissions.go",
 		Summary:     "no update is executed twice, and an update that was reported as not executed is never executed",
 		Explanation: "An update was executed more often than clients have requested, or although its client was told that it had failed. A counter would be incremented twice, or an old value would return."},
 	{ID: "log-time", Source: "internal/oracle/check_logtime.go",
@@ -145,10 +154,10 @@ var registry = []Check{
 	{ID: "checkers-agree", Source: "internal/check/linearizable.go",
 		Summary:     "the two linearizability checkers agree",
 		Explanation: "The two linearizability checkers disagree about the client history, so one of them has a bug."},
-	{ID: "liveness", Class: Liveness, Source: "internal/check/liveness.go",
+	{ID: "liveness", Class: Liveness, Observable: true, Source: "internal/check/liveness.go",
 		Summary:     "the cluster recovers within a bounded time, and no process exits unexpectedly",
 		Explanation: "The cluster did not recover by itself, or a node behaved in a way that prevents recovery. An operator would have to intervene."},
-	{ID: "response-in-time", Class: Liveness, Source: "internal/check/response.go",
+	{ID: "response-in-time", Class: Liveness, Observable: true, Source: "internal/check/response.go",
 		Summary:     "every request gets a timely response, and refusals are explicit and accurate",
 		Explanation: "A response was late, missing or inaccurate, so the client cannot determine the outcome of its request."},
 	{ID: "fair-turns", Class: Performance, Source: "internal/check/overload.go",
@@ -160,7 +169,7 @@ var registry = []Check{
 	{ID: "flow-control", Class: Performance, Source: "internal/check/overload.go",
 		Summary:     "the master slows down for a slow follower but keeps a minimum rate, and a node refuses requests if, and only if, it is far behind",
 		Explanation: "A slow follower was left behind, stalled the cluster or let its clients wait, or a node that keeps up sent its clients away."},
-	{ID: "deterministic", Source: "internal/check/determinism.go",
+	{ID: "deterministic", Observable: true, Source: "internal/check/determinism.go",
 		Summary:     "the same seed produces the same run",
 		Explanation: "The same seed produced two different runs. Some behaviour does not depend on the seed alone, so failures may not be reproducible."},
 	{ID: "spec-step", Source: "internal/oracle/check_spec.go",
@@ -184,10 +193,10 @@ var registry = []Check{
 	{ID: "no-work-left", Class: Performance, Source: "internal/check/nowork.go",
 		Summary:     "no runnable work is left at the end of an event loop iteration",
 		Explanation: "A process postponed work that was due until its next input arrived, which delays clients unnecessarily."},
-	{ID: "expectation", Source: "internal/steps/run.go",
+	{ID: "expectation", Observable: true, Source: "internal/steps/run.go",
 		Summary:     "every expectation of a scenario file is met",
 		Explanation: "The cluster did not behave as the scenario expects. Either the expectation is too strict, or the code has a bug."},
-	{ID: "no-panic", Source: "internal/cluster/world.go",
+	{ID: "no-panic", Observable: true, Source: "internal/cluster/world.go",
 		Summary:     "no process panics",
 		Explanation: "A process panicked, usually because an internal invariant was violated. The node is down until it is restarted."},
 }

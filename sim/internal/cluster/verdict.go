@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -45,7 +46,8 @@ func (w *World) Fail(check, format string, args ...any) {
 }
 
 func (w *World) fail(v *oracle.Violation) {
-	if v.Check == w.Ignored {
+	if w.Ignores != nil && w.Ignores(v.Check) {
+		w.FirstIgnored = cmp.Or(w.FirstIgnored, v.Check)
 		return
 	}
 	f := Failure{Check: v.Check, At: w.Now, Text: v.Text, Instances: v.Instances}

@@ -65,8 +65,10 @@ type World struct {
 	Muted             bool   // ignore the violations passed to Report
 	Limit             uint64 // maximum number of events, or 0 for no limit
 	SkipHistoryCheck  bool   // skip the linearizability check
-	Ignored           string // name of a check whose violations do not count, or ""
-	Replay            bool   // do not sample the invariants of the proof or the second flush
+	// Ignores, if not nil, is called for each violation, and reports whether that violation does not count.
+	Ignores      func(check string) bool
+	FirstIgnored string // check of the first violation that did not count, or ""
+	Replay       bool   // do not sample the invariants of the proof or the second flush
 
 	// divergedManifests identifies the snapshots of diverged stores.
 	divergedManifests []string
@@ -249,11 +251,12 @@ func (w *World) Choose(id choice.Identity, kindOf choice.DecisionKind, odds choi
 
 // Result is the outcome of a run.
 type Result struct {
-	Seed    uint64
-	Options config.Options
-	Failure *Failure // nil if all checks passed
-	Also    []Failure
-	Hash    uint64 // hash of all events, in order
+	Seed         uint64
+	Options      config.Options
+	Failure      *Failure // nil if all checks passed
+	Also         []Failure
+	FirstIgnored string // first ignored check that was violated, or ""
+	Hash         uint64 // hash of all events, in order
 	// Disks is a digest of the files on all nodes at the end of the run. It is not part of Hash,
 	// because compressed bytes differ between architectures.
 	Disks     uint64
@@ -280,7 +283,7 @@ func (w *World) result() Result {
 	w.Coverage.finish()
 	return Result{Seed: w.Seed, Options: w.Opts, Failure: w.Failure, Also: w.also, Hash: w.Hash, Disks: disks,
 		Stats: w.Stats, Faults: w.Counts, Marks: w.Coverage.counts, Virtual: w.Now, Decisions: w.Rec.Log,
-		Unapplied: w.unapplied, Director: w.Director, Exceptions: w.Exceptions}
+		Unapplied: w.unapplied, Director: w.Director, Exceptions: w.Exceptions, FirstIgnored: w.FirstIgnored}
 }
 
 // Fired reports whether the named check failed during the run.

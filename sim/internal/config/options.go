@@ -324,6 +324,12 @@ type Options struct {
 	// lease period, or 0 for 20.
 	ArchiveTimeout int
 
+	// NoSpec ignores the check spec-step, to show the damage that a wrong step causes later. No seed sets it.
+	NoSpec bool
+	// Observable ignores the internal checks and the expectations about performance, so that a run fails only if a
+	// client can observe the violation. No seed sets it.
+	Observable bool
+
 	// Rates holds the injection probabilities of the fault classes that have no dedicated option.
 	// See FaultClass.PPM.
 	Rates [faultEnd]int
@@ -562,6 +568,8 @@ var Fields = append([]field{
 	intField("unwritten", 0, 1<<30, func(o *Options) *int { return &o.Unwritten }),
 	intField("value-limit", 0, 1<<20, func(o *Options) *int { return &o.ValueLimit }),
 	intField("stable-for", 0, 20, func(o *Options) *int { return &o.StableFor }),
+	boolField("no-spec", func(o *Options) *bool { return &o.NoSpec }),
+	boolField("observable", func(o *Options) *bool { return &o.Observable }),
 }, rateFields()...)
 
 // rateFields returns one option for each fault class that is configured through Options.Rates.

@@ -106,6 +106,7 @@ func TestSwarmReachesEverything(t *testing.T) {
 	}
 	require.Equal(t, FaultSet(1<<SlotFaults)-1, all)
 	for name, values := range seen {
-		require.Greater(t, len(values), 1, "option %s never varies", name)
+		ignoresChecks := name == "no-spec" || name == "observable"
+		require.Equal(t, ignoresChecks, len(values) == 1, "option %s has the values %v", name, values)
 	}
 }

@@ -33,17 +33,7 @@ func (r *Recording) Unapplied(replayed *cluster.Result) []string {
 		messages = append(messages, r.file+":"+message)
 	}
 	for _, d := range r.Decisions {
-		if !namesFault(d.Identity) || r.Optional[d.Identity] {
-			continue
-		}
-		reason := replayed.Unapplied[d.Identity]
-		switch c := made[d.Identity]; {
-		case c == 0:
-			reason = whyUnused(d, replayed)
-		case c != d.Choice:
-			reason = "the value is out of range"
-		}
-		if reason != "" {
+		if reason := whyUnapplied(d, made, replayed); reason != "" && !r.Optional[d.Identity] {
 			messages = append(messages, fmt.Sprintf("%s has no effect: %s", r.sources[d.Identity], reason))
 		}
 	}
@@ -88,5 +78,30 @@ func whyUnused(d choice.Decision, replayed *cluster.Result) string {
 		return "this fault has no duration"
 	default:
 		return "the run does not reach this point while faults are injected, or its options rule the fault out"
+	}
+}
+
+// MarkOptional makes the faults optional that have had no effect in the given replay.
+func (r *Recording) MarkOptional(replayed *cluster.Result) {
+	made := choice.NewSchedule(replayed.Decisions)
+	for _, d := range r.Decisions {
+		if whyUnapplied(d, made, replayed) != "" {
+			r.Optional[d.Identity] = true
+		}
+	}
+}
+
+// whyUnapplied returns the reason why d names a fault that has had no effect, or else "". made holds the decisions
+// of the replay.
+func whyUnapplied(d choice.Decision, made choice.Schedule, replayed *cluster.Result) string {
+	switch c := made[d.Identity]; {
+	case !namesFault(d.Identity):
+		return ""
+	case c == 0:
+		return whyUnused(d, replayed)
+	case c != d.Choice:
+		return "the value is out of range"
+	default:
+		return replayed.Unapplied[d.Identity]
 	}
 }

@@ -172,11 +172,17 @@ func (r *Recording) Text() string {
 		if r.Optional[d.Identity] {
 			text = optionalPrefix + text
 		}
-		comment := "at " + cluster.FormatTime(d.Time) + "s"
-		if description := explain(d, text); description != "" {
-			comment += ": " + description
+		var comments []string
+		if r.sources == nil { // a parsed decision has no time
+			comments = append(comments, "at "+cluster.FormatTime(d.Time)+"s")
 		}
-		lines[topicOf[d.Kind]] = append(lines[topicOf[d.Kind]], fmt.Sprintf("%-88s # %s", text, comment))
+		if description := explain(d, text); description != "" {
+			comments = append(comments, description)
+		}
+		if comments != nil {
+			text = fmt.Sprintf("%-88s # %s", text, strings.Join(comments, ": "))
+		}
+		lines[topicOf[d.Kind]] = append(lines[topicOf[d.Kind]], text)
 	}
 	for t, list := range lines {
 		if list != nil {

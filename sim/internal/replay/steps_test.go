@@ -204,14 +204,14 @@ func TestSteps_RandomScenariosPassAllChecks(t *testing.T) {
 		}
 		rec := parseLines(t, text)
 		w := rec.World()
-		w.Ignored = steps.Check
+		w.Ignores = func(check string) bool { return check == steps.Check }
 		r := w.Run()
 		assert.Nil(t, r.Failure, text)
 
 		rec = Recorded(&r)
 		rec = parseLines(t, rec.Text())
 		w = rec.World()
-		w.Ignored = steps.Check
+		w.Ignores = func(check string) bool { return check == steps.Check }
 		require.Equal(t, r.Hash, w.Run().Hash, text)
 	}
 }
