@@ -2,17 +2,53 @@ package history
 
 import (
 	"bytes"
-	"maps"
-	"math"
-	"slices"
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
-// A change is a write to one key, according to the reference store.
+// A Write is the net effect of one update on one key. Before and After may be equal.
+type Write struct {
+	Etcd          bool
+	Key           string
+	Before, After command.Option
+	// LeaseBefore and LeaseAfter are the IDs of the etcd lease that the key is attached to, or 0.
+	LeaseBefore, LeaseAfter int64
+}
+
+func newWrite(e kvstore.Effect) Write {
+	w := Write{Etcd: e.MVCC, Key: strings.Clone(e.Key), LeaseBefore: e.Before.Lease, LeaseAfter: e.After.Lease}
+	if e.Kind != kvstore.Created {
+		w.Before = command.Some(bytes.Clone(e.Before.Value))
+	}
+	if e.Kind != kvstore.Deleted {
+		w.After = command.Some(bytes.Clone(e.After.Value))
+	}
+	return w
+}
+
+// Span returns the span that contains only the key of w.
+func (w Write) Span() Span { return Span{Etcd: w.Etcd, Span: mvcc.Span{Key: w.Key}} }
+
+// mergeWrites combines the writes of each key into one, which takes the position of the first.
+func mergeWrites(writes []Write) (merged []Write) {
+	index := map[Span]int{} // only used for lookups
+	for _, w := range writes {
+		if i, repeated := index[w.Span()]; repeated {
+			merged[i].After = w.After
+			merged[i].LeaseAfter = w.LeaseAfter
+			continue
+		}
+		index[w.Span()] = len(merged)
+		merged = append(merged, w)
+	}
+	return merged
+}
+
+// A change is a write to one key, as a watch reports it.
 type change struct {
 	position int64 // revision or instance, as in a Watch
 	at       int64
@@ -21,19 +57,13 @@ type change struct {
 	lease    int64
 }
 
-// etcdChanges returns all changes of the etcd key space in order. It reads each change from the state right
-// after its instance, because later states may be compacted.
+// etcdChanges returns all changes of the etcd key space in order.
 func (l *Log) etcdChanges() (changes []change) {
-	w := mvcc.Watcher{Span: mvcc.Span{End: mvcc.NoEnd}}
 	for _, s := range l.Steps() {
-		for s.Etcd != nil && w.Cursor < s.EtcdResult.Revision {
-			batch, err := w.Next(l.View(s.Instance).MVCC(), mvcc.QuietRange{}, math.MaxInt)
-			if err != nil || !batch.More {
-				w.Cursor = max(w.Cursor, s.EtcdResult.Revision)
-			}
-			for _, e := range batch.Events {
-				changes = append(changes,
-					change{position: e.Entry.ModRevision, at: s.At, key: e.Entry.Key, deleted: e.Deleted, lease: e.Entry.Lease})
+		for _, w := range s.Writes {
+			if w.Etcd {
+				changes = append(changes, change{position: s.EtcdResult.Revision, at: s.At, key: w.Key,
+					deleted: !w.After.Some, lease: w.LeaseAfter})
 			}
 		}
 	}
@@ -42,27 +72,17 @@ func (l *Log) etcdChanges() (changes []change) {
 
 // nativeChanges returns the differences that instance i has made to the native keys with the given prefix.
 func (l *Log) nativeChanges(prefix string, i core.Instance) (changes []change) {
-	differing := l.nativeEntries(prefix, i-1)
-	for key, value := range l.nativeEntries(prefix, i) {
-		if old, existed := differing[key]; existed && bytes.Equal(old, value) {
-			delete(differing, key)
-		} else {
-			differing[key] = value
+	var writes []Write
+	for _, s := range l.stepsAfter(i - 1) {
+		if s.Instance > i {
+			break
 		}
+		writes = append(writes, s.Writes...)
 	}
-	for _, key := range slices.Sorted(maps.Keys(differing)) {
-		changes = append(changes, change{position: int64(i), at: l.times[i-1], key: key})
+	for _, w := range mergeWrites(writes) {
+		if !w.Etcd && strings.HasPrefix(w.Key, prefix) && !w.Before.Equal(w.After) {
+			changes = append(changes, change{position: int64(i), at: l.times[i-1], key: w.Key})
+		}
 	}
 	return changes
-}
-
-func (l *Log) nativeEntries(prefix string, i core.Instance) map[string][]byte {
-	entries := map[string][]byte{}
-	// A store in memory has no read errors.
-	_ = l.View(i).Ascend(command.Including(prefix), command.Open(), -1, func(key string, value []byte) {
-		if strings.HasPrefix(key, prefix) {
-			entries[key] = value
-		}
-	})
-	return entries
 }

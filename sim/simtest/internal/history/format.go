@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"reflect"
 	"strings"
+	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
@@ -79,6 +80,59 @@ func (c *Call) Returned() string {
 	}
 }
 
+// slowCall is the duration from which a call counts as slow. Calls to a healthy cluster take much less.
+const slowCall = int64(100 * time.Millisecond)
+
+// IsSlow reports whether the call took effect or returned long after it began. In a list that is sorted by the
+// start of the calls, it may then precede calls that took effect earlier.
+func (c *Call) IsSlow() bool {
+	end := c.End
+	if c.Step != nil {
+		end = max(end, c.Step.At)
+	}
+	return c.Watch == nil && end-c.Begin >= slowCall
+}
+
+// Timing formats the times at which the call took effect and returned, as far as it did either.
+func (c *Call) Timing() string {
+	var parts []string
+	switch {
+	case c.changedKeys():
+		parts = append(parts, "took effect at "+FormatTime(c.Step.At))
+	case c.Step != nil:
+		parts = append(parts, "executed at "+FormatTime(c.Step.At))
+	}
+	if c.End != 0 {
+		parts = append(parts, "returned at "+FormatTime(c.End))
+	}
+	text := strings.Join(parts, ", ")
+	if c.IsSlow() {
+		return "SLOW: " + text
+	}
+	return text
+}
+
+// String formats the write, for example: changed "k" from "a" to "b".
+func (w Write) String() string {
+	key := w.Span().String()
+	switch {
+	case !w.Before.Some && !w.After.Some:
+		return fmt.Sprintf("created and deleted %s", key)
+	case !w.Before.Some:
+		return fmt.Sprintf("created %s with %s", key, quote(w.After.Bytes))
+	case !w.After.Some:
+		return fmt.Sprintf("deleted %s, which was %s", key, quote(w.Before.Bytes))
+	case w.Before.Equal(w.After):
+		return fmt.Sprintf("set %s to %s again", key, quote(w.After.Bytes))
+	default:
+		before, after := quoteDifference(w.Before.Bytes, w.After.Bytes)
+		return fmt.Sprintf("changed %s from %s to %s", key, before, after)
+	}
+}
+
+// String formats the span, for example: prefix "jobs/".
+func (s Span) String() string { return shorten(etcdSpan(s.Span)) }
+
 func (s *Step) returned() string {
 	if s.Etcd != nil {
 		return shorten(etcdResult(s.Etcd, s.EtcdResult))
@@ -141,13 +195,35 @@ func argument(a any) string {
 	}
 }
 
+const maxQuotedBytes = 40
+
 // quote formats a value, and abbreviates a long one.
-func quote(value []byte) string {
-	const most = 40
-	if len(value) > most {
-		return fmt.Sprintf("%+q... (%d bytes)", value[:most], len(value))
+func quote(value []byte) string { return quoteFrom(value, 0) }
+
+// quoteFrom is like quote, but omits the bytes before start.
+func quoteFrom(value []byte, start int) string {
+	end := min(len(value), start+maxQuotedBytes)
+	text := fmt.Sprintf("%+q", value[start:end])
+	if start > 0 {
+		text = "..." + text
 	}
-	return fmt.Sprintf("%+q", value)
+	if end < len(value) {
+		text += fmt.Sprintf("... (%d bytes)", len(value))
+	}
+	return text
+}
+
+// quoteDifference is like quote for two values, but abbreviates them so that their first difference is visible.
+func quoteDifference(a, b []byte) (string, string) {
+	common := 0
+	for common < min(len(a), len(b)) && a[common] == b[common] {
+		common++
+	}
+	start := 0
+	if common >= maxQuotedBytes {
+		start = common - maxQuotedBytes/2
+	}
+	return quoteFrom(a, start), quoteFrom(b, start)
 }
 
 // etcdRequest formats a request with the names of the methods of etcd's client.

@@ -19,6 +19,7 @@
 //	changes.go   the writes to each key, according to the reference store
 //	missed.go    the changes that a watch has missed
 //	lease.go     the life of a lease
+//	trigger.go   the updates after which an invariant has failed
 package history
 
 import (
@@ -44,6 +45,8 @@ type Log struct {
 	views    []*kvstore.View // views[i] is the state after instance i
 	steps    []*Step
 	revision int64 // revision of the etcd key space after the last step
+	// writes holds the writes of the instance that is being replayed, by the position of the update in its batch.
+	writes map[int][]Write
 }
 
 // A Step is one update in the log, with its result on the reference store.
@@ -60,6 +63,8 @@ type Step struct {
 	Refused bool
 	// Changed is true if the update wrote to a key space.
 	Changed bool
+	// Writes holds one element for each key that the update has set or deleted.
+	Writes []Write
 
 	revisionBefore int64 // revision of the etcd key space before the update
 }
@@ -67,7 +72,14 @@ type Step struct {
 // NewLog returns an empty log for a cluster with the given user functions.
 func NewLog(functions command.Functions) *Log {
 	store := kvstore.New(kvstore.Options{Functions: functions})
-	return &Log{store: store, views: []*kvstore.View{store.View().(*kvstore.View)}, revision: 1}
+	l := &Log{store: store, views: []*kvstore.View{store.View().(*kvstore.View)}, revision: 1, writes: map[int][]Write{}}
+	store.Observe(kvstore.Observer{Keys: kvstore.Selection{Prefix: true}, Values: true, Effect: l.recordWrite})
+	return l
+}
+
+func (l *Log) recordWrite(cause kvstore.Cause, e kvstore.Effect) bool {
+	l.writes[cause.Index] = append(l.writes[cause.Index], newWrite(e))
+	return true
 }
 
 // Append records that the instance after Last was first applied at the given time.
@@ -109,6 +121,7 @@ func (l *Log) stepsAfter(i core.Instance) []*Step {
 
 func (l *Log) replay() {
 	for i := l.store.Applied() + 1; i <= l.Last(); i++ {
+		clear(l.writes)
 		results, err := core.ApplyValue(l.store, i, l.Value(i), true)
 		if err != nil {
 			panic(err) // the store performs no I/O, and a node has applied the same value
@@ -116,15 +129,15 @@ func (l *Log) replay() {
 		updates, _ := l.fence.Executed(l.Value(i))
 		for k, result := range results {
 			if u, err := command.Decode(updates[k]); err == nil {
-				l.steps = append(l.steps, l.newStep(i, u, result))
+				l.steps = append(l.steps, l.newStep(i, u, result, l.writes[k]))
 			}
 		}
 		l.views = append(l.views, l.store.View().(*kvstore.View))
 	}
 }
 
-func (l *Log) newStep(i core.Instance, u command.Update, result any) *Step {
-	s := &Step{Instance: i, At: l.times[i-1], revisionBefore: l.revision}
+func (l *Log) newStep(i core.Instance, u command.Update, result any, writes []Write) *Step {
+	s := &Step{Instance: i, At: l.times[i-1], Writes: mergeWrites(writes), revisionBefore: l.revision}
 	s.User, s.Update = unwrap(u)
 	if envelope, isEtcd := s.Update.(command.MVCCUpdate); isEtcd {
 		var err error

@@ -109,6 +109,8 @@ type Record struct {
 	Abandoned bool
 	// Involved holds the keys that a failed invariant has read.
 	Involved history.Keys
+	// FailedCheck is the check that has caused the first failure, or nil if that failure has another cause.
+	FailedCheck *history.Check
 }
 
 // An Event is a fault or a change in the cluster, for reports.

@@ -66,7 +66,7 @@ func (c *Cluster) Check() {
 			view = c.record.Log.View(c.record.Log.Last())
 		}
 	})
-	<-c.runChecks(checks, view)
+	<-c.runChecks(checks, view, false)
 }
 
 // scheduleAlways schedules the Always checks for instance i, if it contains updates.
@@ -88,7 +88,7 @@ func (c *Cluster) checkAlways(checks []func(State) error, view *kvstore.View) {
 	late := time.NewTimer(1)
 	defer late.Stop()
 	select {
-	case held := <-c.runChecks(checks, view):
+	case held := <-c.runChecks(checks, view, true):
 		if !held {
 			c.invariants.always = nil
 		}
@@ -100,30 +100,45 @@ func (c *Cluster) checkAlways(checks []func(State) error, view *kvstore.View) {
 // runChecks runs the checks in order until one fails the test. The returned channel receives true if
 // all of them passed. The checks run on a separate goroutine, because a check that calls t.Fatal
 // terminates its goroutine. runChecks must be called without the mutex.
-func (c *Cluster) runChecks(checks []func(State) error, view *kvstore.View) <-chan bool {
+func (c *Cluster) runChecks(checks []func(State) error, view *kvstore.View, always bool) <-chan bool {
 	result := make(chan bool, 1)
 	go func() {
 		held := false
-		var read history.Keys
-		defer func() {
-			if !held {
-				c.Locked(func(r *Record) { r.Involved = append(r.Involved, read...) })
-			}
-			result <- held
-		}()
-		defer c.recoverPanic()
+		defer func() { result <- held }()
 		for _, check := range checks {
-			read = nil
-			err := check(State{view, &read})
-			if slices.ContainsFunc(read, func(s history.Span) bool { return !s.Etcd }) {
-				c.checksNativeKeys.Store(true)
-			}
-			if err != nil {
-				c.fail(c.t, fmt.Sprintf("invariant violated at %s: %v", history.FormatTime(c.Now()), err))
+			if !c.runCheck(check, view, always) {
 				return
 			}
 		}
 		held = true
 	}()
 	return result
+}
+
+// runCheck runs one check, and reports whether it has returned nil. It records a check that fails the test in
+// any way, which includes a panic and a call of t.Error or t.Fatal.
+func (c *Cluster) runCheck(check func(State) error, view *kvstore.View, always bool) (held bool) {
+	record := history.Check{Instance: view.Applied(), Always: always}
+	failedBefore := c.t.Failed()
+	defer func() {
+		first := !failedBefore && c.t.Failed()
+		c.Locked(func(r *Record) {
+			if first {
+				r.FailedCheck = &record
+			}
+			if first || !held {
+				r.Involved = append(r.Involved, record.Keys...)
+			}
+		})
+	}()
+	defer c.recoverPanic()
+	err := check(State{view, &record.Keys})
+	if slices.ContainsFunc(record.Keys, func(s history.Span) bool { return !s.Etcd }) {
+		c.checksNativeKeys.Store(true)
+	}
+	if err != nil {
+		record.Message = err.Error()
+		c.fail(c.t, fmt.Sprintf("invariant violated at %s: %v", history.FormatTime(c.Now()), err))
+	}
+	return err == nil
 }
