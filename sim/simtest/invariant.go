@@ -10,8 +10,8 @@ import (
 
 // State is a read-only snapshot of the store that is passed to invariant checks. It reflects every
 // update that at least one node has applied. Reading a State bypasses the cluster, so it takes no
-// virtual time and is not affected by faults. If a check fails, the report lists the calls on the keys
-// that it has read.
+// virtual time and is not affected by faults. If a check fails, the report shows the last writes and
+// other calls on the keys that it has read. Keys that the check names in its error come first.
 //
 // The methods read the keys of the native client. Use [State.Etcd] for the keys of etcd's client.
 type State struct {

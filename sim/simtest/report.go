@@ -92,10 +92,11 @@ func headline(cause string) string {
 	return cmp.Or(text, unknownCause)
 }
 
-// describe prints the events and the calls that preceded the failure.
+// describe prints the failure, the updates that led to it, and the events and the calls that preceded it.
 func (r *run) describe(out io.Writer) {
 	at := r.failedAt()
 	fmt.Fprintf(out, "\nSeed %d failed at %s of virtual time: %s\n", r.seed, history.FormatTime(at), headline(r.Cause))
+	triggers := r.describeTriggers(out)
 	fmt.Fprintln(out, "Events before the failure:")
 	events := slices.DeleteFunc(slices.Clone(r.Events), func(e host.Event) bool { return e.At > at })
 	shown := last(events, maxReportEvents)
@@ -109,6 +110,9 @@ func (r *run) describe(out io.Writer) {
 	}
 	fmt.Fprintln(out, "Watches, leases, and calls on the keys involved:")
 	selected := selectCalls(calls)
+	for _, c := range triggers {
+		selected[c] = true
+	}
 	omitted := 0
 	for _, c := range calls {
 		if !selected[c] {
@@ -131,14 +135,30 @@ func printOmitted(out io.Writer, n int, what string) {
 const indent = "               "
 
 func printCall(out io.Writer, c *history.Call, failedAt int64) {
-	fmt.Fprintf(out, "  %11s  call %d, client %d, %s: %v\n", history.FormatTime(c.Begin), c.Number, c.Client,
-		cmp.Or(host.Source(c.Stack), "inside the client"), c)
+	printRequest(out, c)
 	notes := slices.DeleteFunc(slices.Clone(c.Notes), func(n history.Note) bool { return n.At > failedAt })
 	printNotes(out, notes)
 	if len(notes) < len(c.Notes) {
 		fmt.Fprintf(out, "%s  (continues after the failure)\n", indent)
 	}
-	fmt.Fprintf(out, "%s  = %s\n", indent, c.Returned())
+	printResult(out, c, c.IsSlow())
+}
+
+func printRequest(out io.Writer, c *history.Call) {
+	fmt.Fprintf(out, "  %11s  call %d, client %d, %s: %v\n", history.FormatTime(c.Begin), c.Number, c.Client,
+		cmp.Or(host.Source(c.Stack), "inside the client"), c)
+}
+
+// result formats the result of a call. If timed is true, it adds when the call took effect and returned.
+func result(c *history.Call, timed bool) string {
+	if timed {
+		return fmt.Sprintf("%s (%s)", c.Returned(), c.Timing())
+	}
+	return c.Returned()
+}
+
+func printResult(out io.Writer, c *history.Call, timed bool) {
+	fmt.Fprintf(out, "%s  = %s\n", indent, result(c, timed))
 	for _, m := range c.Marks {
 		fmt.Fprintf(out, "%s  ^ %s: %s\n", indent, m.Kind, m.Text)
 	}

@@ -129,6 +129,30 @@ func TestReportPointsAtABlindRetry(t *testing.T) {
 	assert.Regexp(t, `-simtest.seed=\d+ -simtest.faults=\w[\d.]+\n`, report)
 }
 
+func TestReportStartsFromAnExpiredLease(t *testing.T) {
+	report := simtest.Fails(t, noRandomFaults, func(t *testing.T, c *simtest.Cluster) {
+		cli := Client(c)
+		lease, err := cli.Grant(t.Context(), 4)
+		require.NoError(t, err)
+		_, err = cli.Put(t.Context(), "owner", "ann", clientv3.WithLease(lease.ID))
+		require.NoError(t, err)
+		c.Always(func(s simtest.State) error {
+			if _, found := s.Etcd().Get("owner"); !found {
+				return errors.New("nobody owns the lock")
+			}
+			return nil
+		})
+		for range 10 { // more leases than a report lists
+			_, err = cli.Grant(t.Context(), 60)
+			require.NoError(t, err)
+		}
+		time.Sleep(6 * time.Second)
+	})
+	assert.Regexp(t, `broke after this update:\n.*without a call: lease \w+ expired\n.*> deleted "owner", which was "ann"\n`+
+		`.*Previous write of each key:\n.*call 2, .*Put\("owner", "ann", lease`, report)
+	assert.Contains(t, report, "Grant(4 s)")
+}
+
 func TestReportPointsAtAStaleRead(t *testing.T) {
 	report := simtest.Fails(t, noRandomFaults, func(t *testing.T, c *simtest.Cluster) {
 		endpoints := map[string]func(*clientv3.Config){}
