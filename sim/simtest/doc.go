@@ -10,8 +10,9 @@
 // [Run] calls the test function once per seed, each time with a new cluster. The nodes are unmodified
 // production servers on simulated disks and a simulated network. The seed determines which nodes crash,
 // which connections break and which responses are lost. When a seed fails, Run leaves out the faults that
-// the failure does not need. The report then shows the remaining faults, the program's last calls on the
-// keys involved, its watches and leases, and a command that replays the run.
+// the failure does not need. The report starts with the update that broke the invariant and the previous write
+// of its keys. It then shows the remaining faults, the program's last calls on the keys involved, its watches and
+// leases, and a command that replays the run.
 //
 // For programs that use etcd's Go client, add package etcdsim. This package does not link gRPC.
 //
@@ -57,6 +58,7 @@
 //	-simtest.shard=2/8     run only every eighth seed, starting with the second
 //	-simtest.minimize=30s  time limit for minimizing a failure, or 0 to turn that off
 //	-simtest.page          write an HTML timeline of the failed seed, or of the selected seed
+//	-simtest.dir=/tmp/out  with -simtest.page, write the timeline to this directory
 //	-simtest.log           print the log output of the nodes
 //	-simtest.twice         run each seed twice, and count the seeds whose runs are identical
 //
@@ -77,5 +79,6 @@
 //	cluster.go, faults.go, invariant.go  the methods of Cluster
 //	fails.go                             tests that are expected to fail
 //	minimize.go                          leaving out faults
-//	report.go, page.go, replay.go        failure reports, timelines, and comparison of runs
+//	report.go, trigger.go                failure reports
+//	page.go, replay.go                   timelines, and comparison of runs
 package simtest

@@ -114,12 +114,13 @@ func TestAFailureIsReplayed(t *testing.T) {
 	assert.Equal(t, testing.Short(), strings.Contains(report, " -short "))
 	assert.Contains(t, report, " -v -run '^TestAFailureIsReplayed$' github.com/openvstorage/arakoon-go/sim/simtest -simtest.seed=1\n")
 
-	for name, value := range map[string]string{"simtest.seed": "1", "simtest.page": "true"} {
+	flags := map[string]string{"simtest.seed": "1", "simtest.page": "true", "simtest.dir": "new/pages"}
+	for name, value := range flags {
 		defer flag.Set(name, flag.Lookup(name).DefValue)
 		require.NoError(t, flag.Set(name, value))
 	}
 	assert.Contains(t, failure(t, noRandomFaults, program), "This replay is identical")
-	page, err := os.ReadFile("simtest-TestAFailureIsReplayed-1.html")
+	page, err := os.ReadFile("new/pages/simtest-TestAFailureIsReplayed-1.html")
 	require.NoError(t, err)
 	assert.Contains(t, string(page), `"outcome":"unknown"`)
 

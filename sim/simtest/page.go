@@ -18,7 +18,7 @@ import (
 
 const pageHeading = "Timeline of this run: "
 
-// writePage writes an HTML timeline of the run to the test's working directory.
+// writePage writes an HTML timeline of the run to the directory in -simtest.dir.
 func (s *suite) writePage(t *testing.T, r *run) {
 	data := page.Data{Title: fmt.Sprintf("%s, seed %d", s.name, r.seed), Replay: s.replayCommand(r.replayArguments()), Lease: int64(s.cfg.Lease),
 		Also: []page.Failure{}, Decisions: []page.Decision{}, Timeline: r.cluster.Timeline(), Program: true}
@@ -31,8 +31,9 @@ func (s *suite) writePage(t *testing.T, r *run) {
 		data.Failure = &page.Failure{Check: "failed", At: r.failedAt(), Text: cause, Explanation: s.name + " failed."}
 	}
 	text, err := page.Render(&data, "")
-	file, _ := filepath.Abs("simtest-" + s.fileName(r.seed) + ".html")
-	if err = cmp.Or(err, os.WriteFile(file, text, 0o644)); err != nil {
+	file, _ := filepath.Abs(filepath.Join(*dirFlag, "simtest-"+s.fileName(r.seed)+".html"))
+	err = cmp.Or(err, os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, text, 0o644))
+	if err != nil {
 		t.Error("simtest: cannot write the timeline:", err)
 		return
 	}
@@ -63,7 +64,7 @@ func (r *run) pageCalls() []timeline.Call {
 	}
 	for _, c := range r.Calls {
 		call := timeline.Call{Client: c.Client, Begin: c.Begin, End: cmp.Or(c.End, -1), Nodes: []int{}, Text: c.String(), Outcome: outcomeNames[c.Outcome],
-			Number: c.Number, Source: host.Source(c.Stack), Result: c.Returned(), Involved: involved[c],
+			Number: c.Number, Source: host.Source(c.Stack), Result: result(c, c.IsSlow()), Involved: involved[c],
 			Watch: c.Watch != nil, LeaseEnd: c.LeaseEnd}
 		if node := slices.Index(r.cluster.Nodes(), c.Node); node >= 0 {
 			call.Nodes = []int{node}
