@@ -22,7 +22,7 @@ var (
 	faultsFlag   = flag.String("simtest.faults", "", "with -simtest.seed, inject only the random faults with these `IDs`, or \"none\"")
 	minimizeFlag = flag.Duration("simtest.minimize", 30*time.Second, "time limit for leaving out the faults that a failure does not need, or 0 to keep all")
 	pageFlag     = flag.Bool("simtest.page", false, "write an HTML timeline of the failed seed, or of the seed selected by -simtest.seed")
-	dirFlag      = flag.String("simtest.dir", "", "with -simtest.page, write the timeline to this `directory` instead of that of the test")
+	dirFlag      = flag.String("simtest.dir", "", "with -simtest.page, write the timeline to this `directory`")
 	logFlag      = flag.Bool("simtest.log", false, "print the log output of the nodes")
 	twiceFlag    = flag.Bool("simtest.twice", false, "run each seed twice, and count the seeds whose two runs are identical")
 )
@@ -47,7 +47,7 @@ func selectSeeds(count int) (iter.Seq[uint64], error) {
 	case !faultList.MatchString(*faultsFlag):
 		return nil, fmt.Errorf("invalid -simtest.faults=%s: must be \"none\" or a list of IDs from a failure report, such as t1,c2.5", *faultsFlag)
 	case *dirFlag != "" && !*pageFlag && !isTrial():
-		return nil, errors.New("-simtest.dir requires -simtest.page, because the timeline is the only file that a test writes")
+		return nil, errors.New("-simtest.dir requires -simtest.page, because it only applies to timelines")
 	case *seedFlag != 0:
 		return func(yield func(uint64) bool) { yield(*seedFlag) }, nil
 	case *faultsFlag != "":

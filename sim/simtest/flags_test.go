@@ -62,8 +62,8 @@ func TestRandomFirstSeedsDiffer(t *testing.T) {
 }
 
 func TestInvalidFlagsAreRejected(t *testing.T) {
-	for _, flags := range []string{"from=0", "from=x", "shard=0/2", "shard=3/2", "shard=2", "seeds=-1", "for=-1s", "faults=t1", "seed=1 faults=t1,x",
-		"dir=pages"} {
+	for _, flags := range []string{"from=0", "from=x", "shard=0/2", "shard=3/2", "shard=2", "seeds=-1", "for=-1s",
+		"faults=t1", "seed=1 faults=t1,x", "dir=pages"} {
 		t.Run(flags, func(t *testing.T) {
 			setFlags(t, flags)
 			_, err := selectSeeds(3)
