@@ -50,12 +50,12 @@ type fuzzer struct {
 	// pending holds the seeds to hand to workers next: a seed from the queue, and the seeds derived
 	// from it for short runs with a single kind of fault.
 	pending    []uint64
-	rerun      bool     // whether the runs in pending are executed twice
-	closed     bool     // true once no more seeds may be handed out
-	err        error    // first error in the fuzzer itself, as opposed to a failed seed
-	hashes     []string // one line per run, if hashFile is set
-	savedTaken int      // number of saved failures that were handed out
-	replayed   []string // IDs of the saved failures whose replay has finished
+	rerun      bool            // whether the runs in pending are executed twice
+	closed     bool            // true once no more seeds may be handed out
+	err        error           // first error in the fuzzer itself, as opposed to a failed seed
+	hashes     []string        // one line per run, if hashFile is set
+	savedTaken int             // number of saved failures that were handed out
+	replayed   map[string]bool // see summary.Replayed
 	tally
 }
 
@@ -257,6 +257,7 @@ func uniqueTime() string { return time.Now().UTC().Format(time.RFC3339Nano) }
 // or ctx is cancelled. It logs a progress line periodically.
 func (h *fuzzer) run(ctx context.Context) {
 	h.start = time.Now()
+	h.replayed = map[string]bool{}
 	runParallel(h.jobs, func() { h.job(ctx) }, func() { h.log(h.progress()) })
 }
 

@@ -91,3 +91,35 @@ func TestInjectedBugsOfTheUserAreInAFilesReplayLine(t *testing.T) {
 	require.Equal(t, exitSafety, code, out)
 	require.Contains(t, lastLine(out), "arakoon-sim replay "+bare+" --inject key-by-beginning  ")
 }
+
+func TestFuzzReplaysASavedScheduleWithThePresentBuild(t *testing.T) {
+	history, out := t.TempDir(), t.TempDir()
+	report := filepath.Join(out, "fuzz.json")
+	night := func(seed, inject string) string {
+		call(t, "fuzz", seed, "--seeds", "1", "--inject", inject, "--history", history, "--out", out, "--json", report)
+		_, text, errs := call(t, "merge", report, "--history", history, "--save")
+		require.Empty(t, errs)
+		return text
+	}
+	require.Contains(t, night("smoke:1", "vote-before-sync"), "1 new, 0 still failing")
+	saved, err := filepath.Glob(filepath.Join(history, failuresDir, "*"))
+	require.NoError(t, err)
+	code, _, _ := call(t, "replay", "--quiet", saved[0])
+	require.Equal(t, exitSafety, code)
+
+	text := night("smoke:2", "vote-before-sync")
+	require.Contains(t, text, "0 new, 1 still failing")
+	require.Regexp(t, `FAILED  durable-before-send  the saved run .*(?s:.*)min.schedule  smallest reproduction`, text)
+	require.Contains(t, night("smoke:10000000000002", ""), "0 still failing, 1 no longer reproduced")
+}
+
+func TestFuzzCanarySucceedsOnlyIfItsBugIsFound(t *testing.T) {
+	code, out, _ := call(t, "fuzz", "smoke:1", "--seeds", "20", "--canary", "--inject", "vote-before-sync")
+	require.Zero(t, code, out)
+	require.Contains(t, out, "The canary was found")
+
+	t.Setenv(actEnv, "fail:1") // this run fails with and without the bug
+	code, out, errs := call(t, "fuzz", "smoke:1", "--seeds", "1", "--canary", "--inject", "vote-before-sync")
+	require.Equal(t, exitCoverage, code, out)
+	require.Contains(t, errs, "also fails without the injected bug")
+}

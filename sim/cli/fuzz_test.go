@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -22,7 +23,7 @@ import (
 )
 
 // actEnv selects the role of this test binary. With "main" it acts as the command itself. With
-// "NAME:SEED" it acts as a worker that fails at that seed in the named way.
+// a list of "NAME:SEED" it acts as a worker that fails at each of those seeds in the named way.
 const actEnv = "ARAKOON_SIM_ACT"
 
 func TestMain(m *testing.M) {
@@ -30,7 +31,7 @@ func TestMain(m *testing.M) {
 	progressEvery = 5 * time.Millisecond
 	act := os.Getenv(actEnv)
 	switch {
-	case act == "main" || len(os.Args) > 1 && (act == "" && os.Args[1] == "worker" || os.Args[1] == "shrink" || os.Args[1] == "show"):
+	case act == "main" || len(os.Args) > 1 && (act == "" && os.Args[1] == "worker" || slices.Contains([]string{"shrink", "show", "run"}, os.Args[1])):
 		os.Exit(run(os.Args[1:], os.Stdout, os.Stderr))
 	case act != "" && len(os.Args) > 1 && os.Args[1] == "worker":
 		actWorker(act)
@@ -42,14 +43,17 @@ func TestMain(m *testing.M) {
 
 // actWorker responds to every task with an empty result, except at the seed named in act.
 func actWorker(act string) {
-	name, at, _ := strings.Cut(act, ":")
 	for in, out := bufio.NewScanner(os.Stdin), json.NewEncoder(os.Stdout); in.Scan(); {
 		var t seedTask
 		if err := json.Unmarshal(in.Bytes(), &t); err != nil {
 			panic(err)
 		}
 		a := seedResult{Seed: t.Seed, Hash: t.Seed}
-		if fmt.Sprint(t.Seed) == at {
+		for failure := range strings.SplitSeq(act, ",") {
+			name, at, _ := strings.Cut(failure, ":")
+			if fmt.Sprint(t.Seed) != at {
+				continue
+			}
 			switch name {
 			case "die":
 				fmt.Fprintln(os.Stderr, "fatal error: out of luck")
@@ -155,11 +159,11 @@ func TestHangingWorkerPrintsItsStacks(t *testing.T) {
 	t.Setenv(actEnv, "hang:2")
 	w, err := startWorker()
 	require.NoError(t, err)
-	_, usable, err := w.run(t.Context(), 1, time.Hour)
+	_, usable, err := w.run(t.Context(), seedTask{Seed: 1}, time.Hour)
 	require.NoError(t, err)
 	require.True(t, usable)
 
-	result, usable, err := w.run(t.Context(), 2, 20*time.Millisecond)
+	result, usable, err := w.run(t.Context(), seedTask{Seed: 2}, 20*time.Millisecond)
 	require.NoError(t, err)
 	require.False(t, usable)
 	var out strings.Builder
@@ -301,28 +305,31 @@ func TestLowCoverageMissesTargets(t *testing.T) {
 	for _, m := range cluster.Marks() {
 		busy.Marks[m] = 3
 	}
-	tallyOf := func(seeds int, a seedResult) (t tally) {
+	misses := func(seeds int, a seedResult) []string {
+		h := &fuzzer{profile: p}
 		for range seeds {
-			t.add(&a, false)
+			h.add(&a, false)
 		}
-		return t
+		return h.summary(false).Misses
 	}
-	good := tallyOf(5000, busy)
-	require.Empty(t, good.misses(p))
+	require.Empty(t, misses(5000, busy))
 
 	thin := busy
-	thin.Faults[config.FaultTorn], thin.Marks[cluster.MarkBehind] = 0, 0
-	thin.Stats.Events, thin.Stats.Elections = 999, 0
-	bad := tallyOf(5000, thin)
-	require.Equal(t, []string{"never injected: torn",
-		fmt.Sprintf("mark behind: 0 seeds, want at least %d (%s)", cluster.MarkBehind.Required(5000), cluster.MarkBehind.Meaning()),
-		"median of events per seed: 999, want at least 1000", "median of elections per seed: 0, want at least 1"}, bad.misses(p))
-	few := tallyOf(99, thin)
-	require.Empty(t, few.misses(p), "too few seeds to tell")
+	thin.Faults[config.FaultTorn] = 0
+	thin.Marks[cluster.MarkBehind] = 0
+	thin.Stats.Events = 999
+	thin.Stats.Elections = 0
+	require.Equal(t, []string{"injections of torn: 0, want at least 1 (" + config.FaultTorn.Class().Description + ")",
+		fmt.Sprintf("seeds with the mark behind: 0, want at least %d (%s)", cluster.MarkBehind.Required(5000),
+			cluster.MarkBehind.Meaning()),
+		"seeds with 1000 events: 0, want at least 2500 (half of the seeds)",
+		"seeds with an election: 0, want at least 2500 (half of the seeds)"}, misses(5000, thin))
+	require.Empty(t, misses(99, thin), "too few seeds to tell")
 }
 
 func TestFuzzReportsWrongUsage(t *testing.T) {
-	for _, args := range [][]string{{"--profile", "x"}, {"--shard", "3/3"}, {"--again", "101"}, {"--jobs", "0"}, {"--for", "-1s"}} {
+	for _, args := range [][]string{{"--profile", "x"}, {"--shard", "3/3"}, {"--again", "101"}, {"--jobs", "0"}, {"--for", "-1s"},
+		{"--canary"}, {"--shard", "0/2", "--require-coverage"}} {
 		code, _, errs := call(t, append([]string{"fuzz"}, args...)...)
 		require.Equal(t, exitUsage, code, "%v", args)
 		require.NotEmpty(t, errs)

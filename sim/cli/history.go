@@ -43,6 +43,7 @@ type absentGroup struct {
 	Last    sighting `json:"last_seen"`
 	Missed  int      `json:"runs_not_reproduced"` // including this sweep
 	Dropped bool     `json:"dropped"`
+	Invalid bool     `json:"invalid"` // this binary cannot replay it
 	File    string   `json:"file"`
 }
 
@@ -109,7 +110,14 @@ func (h *history) addCounts(reports []*summary, now time.Time) (repeated bool) {
 
 // addAbsent records that the sweep has not reproduced f.
 func (h *history) addAbsent(s *sweepResults, f *savedFailure, reports []*summary, repeated bool) {
-	if !slices.ContainsFunc(reports, func(r *summary) bool { return slices.Contains(r.Replayed, f.id()) }) {
+	var valid, replayed bool
+	for _, r := range reports {
+		if v, found := r.Replayed[f.id()]; found {
+			valid = v
+			replayed = true
+		}
+	}
+	if !replayed {
 		s.Errors = append(s.Errors, fmt.Sprintf("the saved failure %s was not replayed\n"+
 			"  next: let fuzz run to its end, with the same --history", h.path(f)))
 		return
@@ -118,7 +126,7 @@ func (h *history) addAbsent(s *sweepResults, f *savedFailure, reports []*summary
 		f.Missed++
 	}
 	s.History.NotReproduced = append(s.History.NotReproduced, absentGroup{ID: f.id(), Check: f.Check,
-		Pattern: f.Pattern, Last: f.Last, Missed: f.Missed, Dropped: f.Missed >= dropAfter, File: h.path(f)})
+		Pattern: f.Pattern, Last: f.Last, Missed: f.Missed, Dropped: f.Missed >= dropAfter, Invalid: !valid, File: h.path(f)})
 }
 
 // addGroup creates or renews the entry of a group that has failed.

@@ -25,11 +25,13 @@ func (c *runner) replay(saved *savedFailure) error {
 	if saved.schedule != "" {
 		tasks = append([]seedTask{{Seed: id.seed, Schedule: saved.schedule, Check: saved.Check}}, tasks...)
 	}
+	valid := false
 	for _, task := range tasks {
 		a, _, err := c.runChecked(task, true)
 		if err != nil {
 			return err
 		}
+		valid = valid || a.Invalid == ""
 		if a.Invalid != "" {
 			c.h.log(fmt.Sprintf("a run of the saved failure %s is no longer valid: %s", saved.id(), a.Invalid))
 		}
@@ -45,7 +47,7 @@ func (c *runner) replay(saved *savedFailure) error {
 	}
 	c.h.mu.Lock()
 	defer c.h.mu.Unlock()
-	c.h.replayed = append(c.h.replayed, saved.id())
+	c.h.replayed[saved.id()] = valid
 	return nil
 }
 

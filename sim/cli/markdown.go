@@ -159,6 +159,9 @@ func (m *markdown) notReproduced() {
 	m.line("| Saved failure | Message | Last seen | Runs since |\n|---|---|---|--:|")
 	for _, g := range m.s.History.NotReproduced {
 		runs := fmt.Sprint(g.Missed)
+		if g.Invalid {
+			runs += ", cannot be replayed by this build"
+		}
 		if g.Dropped {
 			runs += ", dropped"
 		}

@@ -31,7 +31,8 @@ func newTestSweep(t *testing.T) *testSweep {
 	s := &testSweep{t: t, dir: t.TempDir()}
 	for i := range 3 {
 		s.shards = append(s.shards, &summary{
-			sweepResults: sweepResults{Command: "fuzz", Commit: commit(), Profile: "soak", Seconds: float64(60 - i), Seeds: 10,
+			sweepResults: sweepResults{Version: reportVersion, Command: "fuzz", Commit: commit(), Profile: "soak",
+				Seconds: float64(60 - i), seedCounts: seedCounts{Seeds: 10},
 				Focused: 170, Twice: 1, Virtual: "1.500", Stats: cluster.Stats{Events: 1000},
 				Faults: map[string]uint64{"crash": 2}, Marks: map[string]uint64{"behind": 4},
 				Exceptions: exception.Runs{"lost-records": 5}},
@@ -99,7 +100,7 @@ func TestMergeReadsTheReportsOfFuzz(t *testing.T) {
 
 	code, _, errs = call(t, "merge", filepath.Join(dir, "0.json"))
 	require.Equal(t, exitCodeUnwrapped, code)
-	require.Contains(t, errs, "arakoon-sim fuzz --profile smoke --from 1 --seeds 2 --options nodes=5 --shard I/2 --json FILE")
+	require.Contains(t, errs, "arakoon-sim fuzz --profile smoke --options nodes=5 --from 1 --seeds 2 --shard I/2 --json FILE")
 }
 
 func TestMergeAddsUpTheShards(t *testing.T) {
@@ -112,10 +113,11 @@ func TestMergeAddsUpTheShards(t *testing.T) {
 		require.Regexp(t, exceptions, out)
 		out = exceptions.ReplaceAllString(out, "")
 		require.Equal(t, "No failures in 30 runs and 510 short focused runs.\n"+
+			"Coverage targets skipped: all, because they need at least 400 seeds and 30 ran\n"+
 			"searches for a linearization: total=0 undecided=0\n"+
 			"broken guarantees: safety=0 liveness=0\nmissed expectations: performance=0\n"+
 			"merge profile=soak commit="+commit()+
-			" shards=3/3 seeds=30 focused=510 twice=3 events=3000 virtual=4.500s failures=0 groups=0 uncovered=0 errors=0\n", out)
+			" shards=3/3 seeds=30 focused=510 twice=3 events=3000 virtual=4.500s failures=0 groups=0 uncovered=skipped errors=0\n", out)
 	}
 	m := decodeFile[mergedSummary](t, merged, json.Unmarshal)
 	require.Equal(t, map[string]uint64{"crash": 6}, m.Faults)
@@ -150,6 +152,7 @@ func TestMergeRejectsPartialAndStaleResults(t *testing.T) {
 		"fuzzer error":    {func(s *testSweep) { s.shards[1].Error = "no worker" }, "stopped after 10 seeds: no worker"},
 		"no seeds":        {func(s *testSweep) { s.shards[1].Seeds = 0 }, "ran no seeds"},
 		"invalid shard":   {func(s *testSweep) { s.shards[1].Shard = "3/3" }, `invalid shard "3/3"`},
+		"other version":   {func(s *testSweep) { s.shards[1].Version = 0 }, "it has version 0"},
 		"empty file":      {func(s *testSweep) { s.replaceFile("") }, "soak-1/fuzz.json is empty"},
 		"truncated file":  {func(s *testSweep) { s.replaceFile(`{"command":"fuzz","se`) }, "not a valid report: unexpected end"},
 		"other JSON":      {func(s *testSweep) { s.replaceFile("{}") }, `not a valid report: its field "command"`},
@@ -215,7 +218,7 @@ func TestMergeExitsWithTheMostSeriousResult(t *testing.T) {
 		change func()
 		code   int
 	}{
-		{func() { s.shards[2].Misses = []string{"never injected: torn"} }, exitCoverage},
+		{func() { s.shards[2].Seeds = 1000 }, exitCoverage},
 		{func() { s.shards[1].Interrupted = true }, exitCodeUnwrapped},
 		{func() { s.fail(4, "fair-turns", "a client starved", 4) }, exitPerformance},
 		{func() { s.fail(1, "deterministic", "the runs differ", 1) }, exitDeterminism},
@@ -225,7 +228,7 @@ func TestMergeExitsWithTheMostSeriousResult(t *testing.T) {
 		step.change()
 		code, out, _ := s.merge()
 		require.Equal(t, step.code, code)
-		require.Contains(t, out, "Coverage target missed: shard 2/3: never injected: torn\n")
+		require.Contains(t, out, "Coverage target missed: injections of torn: 0")
 	}
 }
 
@@ -272,7 +275,8 @@ func TestMergeGroupsFailuresAndPicksTheSmallestReproduction(t *testing.T) {
 	require.Equal(t, exitSafety, code)
 	require.Contains(t, out, " failures=7 groups=3 ")
 	require.Contains(t, out, "FAILED  agreement  4 runs  n# chose instance # twice\n  runs: soak:4 soak:3 soak:6 soak:5\n"+
-		"  soak:4: n2 chose instance 12 twice\n\n  arakoon-sim replay "+smallest+"  smallest reproduction: 40 events\n")
+		"  for example: n2 chose instance 12 twice\n")
+	require.Contains(t, out, protocolProcedure+"\n\n  arakoon-sim replay "+smallest+"  smallest reproduction: 40 events\n")
 
 	var replays []string
 	for _, g := range decodeFile[mergedSummary](t, jsonFile, json.Unmarshal).Groups {

@@ -4,7 +4,10 @@ package cli
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
+	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -46,11 +49,29 @@ func TestPageAndTerminalListTheSameFaults(t *testing.T) {
 	require.Contains(t, out, want)
 }
 
-func TestShrinkPrintsATest(t *testing.T) {
+func TestShrinkSavesARegressionTest(t *testing.T) {
 	defer func() { require.NoError(t, injectBugs("")) }()
-	small := filepath.Join(t.TempDir(), "two.schedule")
-	code, out, errs := call(t, "shrink", "../../sim/internal/replay/testdata/mutant-lease-from-ack.schedule", "--runs", "5", "--out", small, "--test", "Two")
-	require.Zero(t, code, errs)
-	require.Regexp(t, `^shrink seed=\d+ check=spec-step decisions_before=\d+ decisions=\d+ events_before=\d+ events=\d+ runs=5 minimal=false$`, lastLine(out))
-	require.Contains(t, out, `func TestTwo(t *testing.T) { replaysClean(t, "two.schedule") }`)
+	text, err := os.ReadFile("../../sim/internal/replay/testdata/mutant-lease-from-ack.schedule")
+	require.NoError(t, err)
+	t.Chdir(t.TempDir())
+	require.NoError(t, os.MkdirAll(testDir, 0o755))
+	require.NoError(t, os.WriteFile("failing", text, 0o644))
+	withoutBug := regexp.MustCompile(`(?m)^inject .*\n`).ReplaceAll(text, []byte("\n"))
+	unreached := "drop the 900th Accept message from node n0 to node n1\n"
+	require.NoError(t, os.WriteFile("passing", append(withoutBug, unreached...), 0o644))
+
+	for name, status := range map[string]int{"failing": exitSafety, "passing": 0} {
+		command := []string{"shrink", name, "--runs", "5", "--test", name, "--cause", "a lease is too long"}
+		code, out, errs := call(t, command...)
+		require.Zero(t, code, errs)
+		require.Equal(t, name == "passing", strings.Contains(out, "Verify that it fails without the fix"))
+		code, _, errs = call(t, "run", filepath.Join(testDir, name+".schedule"))
+		require.Equal(t, status, code, errs)
+		code, _, errs = call(t, command...)
+		require.Equal(t, exitUsage, code)
+		require.Contains(t, errs, "already exists")
+	}
+	code, _, errs := call(t, "shrink", "7", "--test", "never", "--cause", "none")
+	require.Equal(t, exitUsage, code)
+	require.Contains(t, errs, "does not fail")
 }

@@ -132,13 +132,15 @@ func (s *sweepResults) printChecks(out io.Writer) {
 // summary is the result of the fuzz command, in the format that --json writes.
 type summary struct {
 	sweepResults
-	ID       string   `json:"id"`                 // random, to recognize a report that is merged twice
-	Replayed []string `json:"replayed,omitempty"` // IDs of the saved failures that were replayed
-	Binary   string   `json:"binary,omitempty"`   // see binaryHash
-	Extent   string   `json:"seed_flags"`         // see fuzzer.extent
-	From     uint64   `json:"from"`
-	Shard    string   `json:"shard,omitempty"`
-	Jobs     int      `json:"jobs"`
+	ID string `json:"id"` // random, to recognize a report that is merged twice
+	// Replayed holds the ID of each saved failure whose replay has ended. The value is false if this binary accepts
+	// neither its schedule nor its seed.
+	Replayed map[string]bool `json:"replayed,omitempty"`
+	Binary   string          `json:"binary,omitempty"` // see binaryHash
+	Extent   string          `json:"seed_flags"`       // see fuzzer.extent
+	From     uint64          `json:"from"`
+	Shard    string          `json:"shard,omitempty"`
+	Jobs     int             `json:"jobs"`
 
 	EventRate   float64 `json:"events_per_core_second"`
 	VirtualRate float64 `json:"virtual_per_core_second"`

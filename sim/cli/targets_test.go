@@ -7,6 +7,9 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
 func TestUncoveredIsANumberOnlyIfAllTargetsWereChecked(t *testing.T) {
@@ -28,7 +31,7 @@ func TestUncoveredIsANumberOnlyIfAllTargetsWereChecked(t *testing.T) {
 		for f := range h.faults {
 			h.faults[f] = 1
 		}
-		r := h.checkTargets(c.interrupted)
+		r := h.summary(c.interrupted)
 		if c.skipped == "" {
 			require.Equal(t, "0", r.uncovered())
 			continue
@@ -59,9 +62,30 @@ func TestSkippedTargetsAreInAllReportsAndFailOnRequest(t *testing.T) {
 	require.Equal(t, []string{reason}, decodeFile[summary](t, report, json.Unmarshal).Skipped)
 }
 
-func TestMergeSkipsTheTargetsOfAMissingShard(t *testing.T) {
+// No shard meets the targets alone, because each has too few seeds and lacks some marks and faults.
+func TestMergeChecksTheTargetsOnTheTotals(t *testing.T) {
 	s := newTestSweep(t)
-	s.shards[1] = nil
-	_, out, _ := s.merge()
-	require.Contains(t, lastLine(out), " uncovered=skipped ")
+	for _, shard := range s.shards {
+		shard.Seeds = 1000
+	}
+	s.shards[0].Substantial = substantialSeeds{1000, 1000, 1000}
+	s.shards[1].Substantial = substantialSeeds{500, 500, 500}
+	for k, f := range config.Faults() {
+		s.shards[k%3].Faults[f.String()] = 1
+	}
+	for k, m := range cluster.Marks() {
+		s.shards[k%3].Marks[m.String()] = 1000
+	}
+	code, out, _ := s.merge("--require-coverage")
+	require.Zero(t, code, out)
+	require.Contains(t, lastLine(out), " uncovered=0 ")
+
+	s.shards[1].Substantial.Powers--
+	code, out, _ = s.merge()
+	require.Equal(t, exitCoverage, code)
+	require.Contains(t, out, "Coverage target missed: seeds with a power loss: 1499, want at least 1500")
+
+	shard := &fuzzer{profile: &profile{events: 1}, shard: "0/2"}
+	shard.seeds = 1000
+	require.Empty(t, shard.summary(false).Misses)
 }

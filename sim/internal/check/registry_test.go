@@ -12,6 +12,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
@@ -105,4 +106,17 @@ func reported(t *testing.T) []string {
 	}
 	require.Greater(t, len(ids), 50)
 	return ids
+}
+
+func TestIgnoredBy_DistrustsComparisonsWithAnInvalidLog(t *testing.T) {
+	require.False(t, ignoredBy(&config.Options{})("spec-step"))
+	require.True(t, ignoredBy(&config.Options{NoSpec: true})("spec-step"))
+	require.False(t, ignoredBy(&config.Options{NoSpec: true})("agreement"))
+
+	ignores := ignoredBy(&config.Options{Observable: true})
+	require.True(t, ignores("same-state"))
+	require.False(t, ignores("mvcc-responses"))
+	require.True(t, ignores("commit-is-chosen"))
+	require.True(t, ignores("mvcc-responses"))
+	require.False(t, ignores("linearizable"))
 }
