@@ -48,7 +48,7 @@ func (n *node) checkAction(e *core.Event) {
 }
 
 // checkStep executes the event in the proved specification. It then evaluates the invariants of the
-// proof, after every step of a replay and after a sample of the steps otherwise.
+// proof if they are due.
 func (n *node) checkStep(e *core.Event) {
 	w := n.W
 	steps := n.Truth.Steps
@@ -59,13 +59,26 @@ func (n *node) checkStep(e *core.Event) {
 		steps.Founded(n.Ledger.Genesis)
 	}
 	w.Report(steps.CheckStep(n.Seat, n.Ledger.VotesAt(steps.Epoch(n.Seat)), n.Clk.At(w.Now), e))
-	if !w.Replay && !steps.InvariantsDue() {
+	if !n.invariantsDue() {
 		return
 	}
 	for _, m := range w.Nodes {
 		steps.Observe(m.Seat, m.Truth.Steps == steps && m.Up && m.Replica != nil, m.Clk.At(w.Now))
 	}
 	w.Report(steps.CheckInvariants(n.Seat, e))
+}
+
+// invariantsDue reports whether to evaluate the invariants after the latest step. They are sampled, except in the
+// replay of a run without handwritten steps.
+func (n *node) invariantsDue() bool {
+	switch {
+	case !n.W.Replay:
+		return n.Truth.Steps.InvariantsDue()
+	case n.W.Director != nil:
+		return n.Truth.Steps.InvariantsDueInScenario()
+	default:
+		return true
+	}
 }
 
 // checkRestart checks the protocol state that a new process has recovered from its disk, and returns

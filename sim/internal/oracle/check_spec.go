@@ -22,6 +22,13 @@ type Steps struct {
 // invariantInterval is the number of steps between two evaluations of the invariants, except in a replay.
 const invariantInterval = 256
 
+// The replay of a scenario evaluates the invariants after each of the first unsampledSteps steps, and then at
+// scenarioInterval. That interval divides invariantInterval, so that a replay finds every sampled violation.
+const (
+	unsampledSteps   = 4096
+	scenarioInterval = invariantInterval / 4
+)
+
 // specExceptions holds the exception for each kind of violation that package refine accepts.
 var specExceptions = [...]*exception.Exception{
 	refine.LossyRestart:   exception.LossyRestart,
@@ -73,6 +80,13 @@ func (s *Steps) CheckStep(seat core.Seat, voter bool, now core.Time, e *core.Eve
 
 // InvariantsDue reports whether the latest step is one of those after which the invariants are sampled.
 func (s *Steps) InvariantsDue() bool { return s.taken%invariantInterval == 0 }
+
+// InvariantsDueInScenario is like InvariantsDue for the replay of a run with handwritten steps. It selects all
+// steps at first. It samples the later ones, because the invariants would otherwise take nine tenths of the time
+// of a scenario with writers.
+func (s *Steps) InvariantsDueInScenario() bool {
+	return s.taken <= unsampledSteps || s.taken%scenarioInterval == 0
+}
 
 // Observe records whether a node has a running process, and the time on the clock of that process. It
 // must be called for each node before CheckInvariants.
