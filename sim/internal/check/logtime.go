@@ -38,7 +38,7 @@ func (n *node) noteEstimate(env *core.Envelope) {
 // delayed by a lease period.
 func (n *node) timestampBounds() oracle.TimestampBounds {
 	w := n.W
-	tolerance := 2*cluster.MaxWallSkew + time.Duration(choice.MulDiv(w.Now, int64(w.Opts.ClockError), choice.Million))
+	tolerance := 2*cluster.MaxWallSkew + time.Duration(choice.MulDiv(w.Now, w.ClockError(), choice.Million))
 	bounds := oracle.TimestampBounds{Now: core.WallTimeOf(w.TrueTime()), Late: tolerance}
 	bounds.Early = tolerance + 2*longestPeriodUsed(w)
 	c := &w.WallClocks

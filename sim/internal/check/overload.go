@@ -181,7 +181,7 @@ func (n *node) checkOverloadError(r *cluster.Request, err error) {
 		if s.stableSince(w.Now - int64(lag)) {
 			lag = s.published.lag(n, w.Now) // an update that delays all nodes alike is no reason
 		}
-		onFastClock := choice.MulDiv(int64(lag), choice.Million+int64(w.Opts.ClockError), choice.Million)
+		onFastClock := choice.MulDiv(int64(lag), choice.Million+w.ClockError(), choice.Million)
 		w.Report(checkBehind(n.Seat, time.Duration(onFastClock), n.DiskTimeout()))
 	}
 	if !errors.Is(err, replica.ErrBusy) || r.Load == nil || deadline(w) == 0 {

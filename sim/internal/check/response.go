@@ -123,7 +123,7 @@ func (n *node) checkRejectsPromptly(now core.Time) *oracle.Violation {
 // slowestClockPPM returns an upper bound on the ratio of simulated time to local time on any node,
 // in parts per million. It includes a safety margin.
 func slowestClockPPM(w *cluster.World) int64 {
-	return choice.Million + max(50_000, 2*int64(w.Opts.ClockError))
+	return choice.Million + max(50_000, 2*w.ClockError())
 }
 
 // longestPeriod returns the longest lease period that any node has run with, in nanoseconds. A

@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"time"
+
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
@@ -49,6 +51,18 @@ func (c *Clock) SetRate(t int64, ppm int64) {
 	c.Base = c.At(t)
 	c.Since = t
 	c.Ppm = ppm
+}
+
+// ClockError returns the maximum error of a running clock's rate in this run, in parts per million.
+func (w *World) ClockError() int64 { return int64(max(w.Opts.ClockError, w.StepClockError)) }
+
+// OnFastestClock returns the shortest time in which a node may measure the duration d. That is d itself if the clocks
+// keep their bound, for which the nodes add a margin.
+func (w *World) OnFastestClock(d time.Duration) time.Duration {
+	if !w.Opts.Drift {
+		return d
+	}
+	return time.Duration(choice.MulDiv(int64(d), choice.Million, choice.Million+w.ClockError()))
 }
 
 // Never is a simulated time later than every event of a run.

@@ -495,7 +495,7 @@ func (n *Node) changeRate(piece uint32) {
 	if w.Opts.Drift && w.Healed {
 		ppm = 0
 	}
-	if ppm != n.Clk.Ppm {
+	if ppm != n.Clk.Ppm && !n.RateHeld {
 		w.Counts[config.FaultClockRate]++
 		w.Line(trace.Clock, n.Id(), "clock drifts by %d ppm", ppm)
 		n.SetRate(ppm)

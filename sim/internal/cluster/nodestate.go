@@ -66,6 +66,7 @@ type timingState struct {
 	resumes        uint32  // number of times that the process has resumed
 	ClockStopped   bool    // the machine is suspended together with its clock
 	ClockStoppedAt int64   // time at which the clock was stopped
+	RateHeld       bool    // a handwritten step has set the rate of the clock, so random changes are ignored
 	ppmAfterResume int64   // drift of the clock once it runs again
 }
 

@@ -46,6 +46,7 @@ type World struct {
 	Script            script
 	Director          Director // nil unless the run has handwritten steps
 	StepRequests      int      // upper bound on the requests that the Director has in flight
+	StepClockError    int      // largest error that the Director gives to a clock's rate, in parts per million
 	extraLeases       int      // lease periods by which the Director has prolonged fault injection
 	inReadPause       bool     // a node is paused in the middle of a read
 	Counts            config.FaultCounts

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 )
 
 // AllowsStaleMessages reports whether the options replay or delay messages enough for them to
@@ -89,15 +88,6 @@ const (
 )
 
 var sectorRules = []string{SectorsAny, SectorsPSOW, SectorsAtomic}
-
-// OnFastestClock returns the shortest time in which a node may measure the duration d. That is d itself if the clocks
-// keep their bound, for which the nodes add a margin.
-func (o *Options) OnFastestClock(d time.Duration) time.Duration {
-	if !o.Drift {
-		return d
-	}
-	return time.Duration(choice.MulDiv(int64(d), choice.Million, choice.Million+int64(o.ClockError)))
-}
 
 // Tenths returns the duration of n tenths of a lease period.
 func (o *Options) Tenths(n int) time.Duration { return o.Lease * time.Duration(n) / 10 }

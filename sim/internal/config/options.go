@@ -478,7 +478,7 @@ var Fields = append([]field{
 	ppmField("cut-write", func(o *Options) *int { return &o.PartialWrite }),
 	ppmField("misread", func(o *Options) *int { return &o.Misread }),
 	ppmField("older", func(o *Options) *int { return &o.OldVersion }),
-	intField("rate", 0, maxClockError, func(o *Options) *int { return &o.ClockError }),
+	intField("rate", 0, MaxClockError, func(o *Options) *int { return &o.ClockError }),
 	boolField("wall-clocks", func(o *Options) *bool { return &o.WallClocks }),
 	boolField("drift", func(o *Options) *bool { return &o.Drift }),
 	boolField("lease-reads", func(o *Options) *bool { return &o.LeaseReads }),

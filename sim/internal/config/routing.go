@@ -151,7 +151,7 @@ func focusedResponses(o *Options, s *choice.Stream) {
 func focusedClocks(o *Options, s *choice.Stream) {
 	o.onlyFaults(FaultPauseMaster, choice.Pick(s, FaultIsolateMaster, FaultMasterLink, FaultSuspend))
 	o.Drift = true
-	o.ClockError = maxClockError
+	o.ClockError = MaxClockError
 	o.AdverseClocks = true
 	o.Nodes = choice.Pick(s, 3, 3, 3, 5)
 	o.Routing = choice.Pick(s, RoutingMaster, RoutingAnyNode)

@@ -115,12 +115,12 @@ func (o *Options) swarmClocks(s *choice.Stream) {
 		return
 	}
 	o.Drift = true
-	o.ClockError = choice.Pick(s, 100_000, 300_000, maxClockError)
+	o.ClockError = choice.Pick(s, 100_000, 300_000, MaxClockError)
 	o.Faults = o.Faults.With(FaultSuspend).With(FaultPauseMaster)
 }
 
-// maxClockError is the limit of Options.ClockError. The fastest clock then runs three times as fast as the slowest.
-const maxClockError = 500_000
+// MaxClockError is the limit of Options.ClockError. The fastest clock then runs three times as fast as the slowest.
+const MaxClockError = 500_000
 
 // Stretched returns a copy of o in which the duration and the number of operations are both
 // multiplied by factor.

@@ -142,7 +142,7 @@ func (c *Group) observe() {
 	c.ages.Exceptions = w.Exceptions
 	c.ages.WasFull = w.Counts[config.FaultFullDisk] > 0
 	revision := c.checker.Newest().Revision()
-	w.Report(c.ages.Observe(w.Now, revision, c.checker.CompactedByMaster, w.Opts.OnFastestClock(age)))
+	w.Report(c.ages.Observe(w.Now, revision, c.checker.CompactedByMaster, w.OnFastestClock(age)))
 }
 
 // sleep schedules the client's next step after n/64 lease periods.

@@ -56,7 +56,7 @@ func (h *holder) grant() {
 	}
 	h.ttl = time.Duration(seconds) * time.Second
 	sent := h.w.Now
-	h.truth.ClientLeases.Requested(h.lease, h.ttl, h.w.Opts.OnFastestClock(h.ttl))
+	h.truth.ClientLeases.Requested(h.lease, h.ttl, h.w.OnFastestClock(h.ttl))
 	h.update(mvcc.Grant{ID: h.lease, TTL: seconds}, func(r mvcc.Result) {
 		h.granted = r.Refusal == 0
 		if h.granted {
@@ -99,7 +99,7 @@ func (h *holder) regrant() {
 		current := h.checker.Newest().Snapshot().Apply(mvcc.GetLease{ID: h.lease}).Leases
 		if revoke.Outcome == cluster.Success && len(current) > 0 && len(granted.Leases) > 0 {
 			h.ttl = time.Duration(current[0].TTL) * time.Second
-			h.truth.ClientLeases.Requested(h.lease, h.ttl, h.w.Opts.OnFastestClock(h.ttl))
+			h.truth.ClientLeases.Requested(h.lease, h.ttl, h.w.OnFastestClock(h.ttl))
 			h.observeLeases()
 			h.acknowledged(r.Sent, true)
 		}
@@ -139,7 +139,7 @@ func (h *holder) askRemaining() {
 			promised -= time.Second
 		}
 		if !status.Found || promised > 0 {
-			renewed := r.Sent - int64(h.w.Opts.OnFastestClock(h.ttl-promised))
+			renewed := r.Sent - int64(h.w.OnFastestClock(h.ttl-promised))
 			h.w.Report(h.truth.ClientLeases.Acknowledged(h.lease, renewed, status.Found))
 		}
 	})

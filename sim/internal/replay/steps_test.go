@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -27,7 +28,7 @@ const shortScenario = "scenario test; options leases=1,clients=0; let m be the m
 
 // Each expectation holds only because of the step before it, so both the step and the condition must work.
 func TestSteps_ExpectationsFailWithoutTheirCause(t *testing.T) {
-	for _, c := range []struct{ setUp, cause, expectation, instead string }{
+	for _, c := range []causalCase{
 		{"", "kill m", "there is no master", "is master"},
 		{"", "cut the power of all nodes", "no read succeeds for 4s", "a request succeeded"},
 		{"", "pause m", "any node except m is master within 3s", "is master"},
@@ -50,22 +51,109 @@ func TestSteps_ExpectationsFailWithoutTheirCause(t *testing.T) {
 		{"start 1 writer; wait 15ms", "stop the writers", "the master has sent no Accept for 50ms", "has sent"},
 		{"start 1 writer", "when any node has sent an Accept: kill the sender", "m is not master", "is master"},
 		{"", "background: when m has sent an Accept: kill m", "no write succeeds for 0.2s", "a request succeeded"},
+		{"", "crash the leader", "there is no leader", "is master"},
 		{"", "pause m for 9s; at 9s: wait 0s", "m is not master", "is master"},
 	} {
-		t.Run(c.cause, func(t *testing.T) {
-			rec := parseLines(t, shortScenario+c.setUp+";"+c.cause+"; expect "+c.expectation)
-			r := rec.Replay()
-			require.Nil(t, r.Failure)
-			require.Empty(t, rec.Unapplied(&r))
+		c.check(t, shortScenario)
+	}
+}
 
-			rec = parseLines(t, shortScenario+c.setUp+"; expect "+c.expectation)
-			r = rec.Replay()
-			require.True(t, r.Fired(steps.Check))
-			message := Recorded(&r).Message
-			require.Contains(t, message, fmt.Sprintf("line %d: ", 6+strings.Count(c.setUp, ";")))
-			_, instead, _ := strings.Cut(message, "is not met")
-			require.Contains(t, instead, c.instead)
-		})
+// A causalCase holds an expectation that is met only after a certain step, and a part of the message without it.
+type causalCase struct{ setUp, cause, expectation, instead string }
+
+// check runs the case after the four lines of start, with and without its cause.
+func (c causalCase) check(t *testing.T, start string) {
+	t.Run(c.cause, func(t *testing.T) {
+		rec := parseLines(t, start+c.setUp+";"+c.cause+"; expect "+c.expectation)
+		r := rec.Replay()
+		require.Nil(t, r.Failure)
+		require.Empty(t, rec.Unapplied(&r))
+
+		rec = parseLines(t, start+c.setUp+"; expect "+c.expectation)
+		r = rec.Replay()
+		require.True(t, r.Fired(steps.Check))
+		message := Recorded(&r).Message
+		require.Contains(t, message, fmt.Sprintf("line %d: ", 6+strings.Count(c.setUp, ";")))
+		_, instead, _ := strings.Cut(message, "is not met")
+		require.Contains(t, instead, c.instead)
+	})
+}
+
+// shortScenarioWith returns shortScenario with further options.
+func shortScenarioWith(options string) string {
+	return strings.Replace(shortScenario, "options ", "options "+options+",", 1)
+}
+
+func TestSteps_ClocksDecideWhenALeaseEnds(t *testing.T) {
+	for _, c := range []causalCase{
+		{"partition m; partition f", "suspend m", "m is master for 3s", "there is no master"},
+		{"partition m; partition f", "slow the clock of m by 50%", "m is master for 1.9s", "there is no master"},
+		{"partition m", "speed up the clock of m by 50%", "there is no master within 0.7s", "is master"},
+		{"partition m; slow the clock of m by 50%; partition f; wait 1ms", "heal m; partition m",
+			"there is no master within 1.1s", "is master"},
+	} {
+		c.check(t, shortScenarioWith("drift=true"))
+	}
+	// The random changes of rate must not override the step.
+	held := causalCase{"at 10s: partition m; partition f", "at 1s: slow the clock of m by 50%; at 10.001s: wait 0s",
+		"m is master for 1.5s", "there is no master"}
+	held.check(t, shortScenarioWith("drift=true,rate=1000"))
+}
+
+func TestSteps_TheChecksAllowForTheirSlowClocks(t *testing.T) {
+	rec := parseLines(t, shortScenarioWith("drift=true")+"slow the clocks of all nodes by 50%; partition f;"+
+		"expect no write through f succeeds for 6s")
+	require.Nil(t, rec.Replay().Failure)
+}
+
+func TestSteps_TheMasterIsTheNewestLeaseHolder(t *testing.T) {
+	for _, old := range []string{"n0", "n2"} {
+		rec := parseLines(t, shortScenarioWith("drift=true")+"wait 1s; transfer the leadership to "+old+
+			"; when "+old+" is master: suspend "+old+"; expect any node except "+old+" is master within 3s")
+		r := rec.Replay()
+		require.Nil(t, r.Failure)
+		require.Empty(t, rec.Unapplied(&r))
+	}
+}
+
+func TestSteps_AWallClockIsWrongUntilItIsHealed(t *testing.T) {
+	for direction, offset := range map[string]time.Duration{"ahead": time.Hour, "back": -time.Hour} {
+		step := "at 1s: set the wall clock of n1 " + direction + " by 1h for 2s"
+		rec := parseLines(t, shortScenarioWith("wall-clocks=true")+"start 1 writer; wait 100ms; stop the writers;"+step)
+		w := rec.World()
+		for _, want := range []time.Duration{offset, 0} {
+			w.RunUntil(w.Now + int64(2500*time.Millisecond))
+			require.InDelta(t, want, w.Nodes[1].Status().Clock.Skew, float64(time.Second), step)
+		}
+	}
+}
+
+func TestSteps_MembersChange(t *testing.T) {
+	for _, c := range []causalCase{
+		{"", "add n3 as a voter", "n3 votes within 1s", "does not vote"},
+		{"add n3 as a learner", "promote n3", "n3 votes within 1s", "does not vote"},
+		{"", "replace m with n3; expect m is not master", "n3 votes within 1s", "does not vote"},
+		{"", "remove f; kill a follower", "no write succeeds for 0.5s", "a request succeeded"},
+	} {
+		c.check(t, shortScenarioWith("nodes=4,learners=n3"))
+	}
+}
+
+func TestSteps_ATransferThatHasStartedHasRun(t *testing.T) {
+	const transfer = "background: transfer the leadership to f;"
+	const underLoad = "start 4 writers; wait 50ms; delay messages from m to f by 20ms; wait 50ms;" + transfer
+	for _, interruption := range []string{
+		transfer + "when f has sent a Prepare: cut the power of f for 2s",
+		transfer + "kill m",
+		"partition f; wait 1s;" + transfer + "kill f",
+		underLoad + "when m has sent a Release: partition f; stop the writers",
+		underLoad + "partition f; stop the writers", // the master gives up, because f lacks the latest entry
+	} {
+		rec := parseLines(t, shortScenario+interruption)
+		r := rec.Replay()
+		require.Nil(t, r.Failure, interruption)
+		require.Empty(t, rec.Unapplied(&r), interruption)
+		require.Contains(t, fmt.Sprint(steps.Of(&r).Notes), "interrupted after", interruption)
 	}
 }
 
@@ -85,6 +173,20 @@ func TestSteps_ThatDoNotRunAreReportedWithoutAFailure(t *testing.T) {
 		{shortScenario + "delay messages from m to f by 15s", "cannot exceed 2s"},
 		{shortScenario + "partition all nodes", "no node on the other side"},
 		{shortScenario + "at 0s: kill f", `defines "f" has not run`},
+		{shortScenario + "partition f; wait 1s; transfer the leadership to f", "is not responding"},
+		{shortScenario + "transfer the leadership to f; when f has sent a Prepare: kill f", `line 5 with "background:"`},
+		{shortScenario + "wait 1s; when f has sent a Prepare: kill f", "Add a step that causes"},
+		{shortScenario + "suspend f", "drift=true"},
+		{shortScenario + "slow the clock of f by 2%", "drift=true"},
+		{shortScenario + "slow the clock of f by 1%; speed up the clock of f by 1%", "Heal that fault"},
+		{shortScenario + "set the wall clock of f ahead by 1h", "wall-clocks=true"},
+		{shortScenarioWith("wall-clocks=true") + "set the wall clock of f back by 1h; set the wall clock of m back by 1h",
+			"only one node"},
+		{shortScenario + "add n3 as a voter", "spare nodes"},
+		{shortScenario + "add f as a learner", "has refused the change"},
+		{shortScenario + "remove m and f", "needs one node"},
+		{shortScenario + "background: remove f; remove m", "still in progress"},
+		{shortScenarioWith("nodes=4,learners=n3") + "kill n3; add n3 as a voter", "does not complete"},
 		{"seed 1; at 7s: kill n1", "faults stop at 6s"},
 		{"seed 1; at 1h: kill n1", "does not reach"},
 		{"seed 1; expect there is a master for 9s", "faults stop at 6s"},
@@ -122,6 +224,11 @@ var invalidSteps = [][2]string{
 	{"expect there is a master", `must begin with a line such as "scenario`},
 	{"let n1 be n2", "invalid name"},
 	{"write 0 keys", "from 1 to"},
+	{"stop the clock of n1", `"suspend NODES"`},
+	{"slow the clock of n1 by 10", "such as 1.5%"},
+	{"slow the clock of n1 by 51%", "up to 50%"},
+	{"slow the clock of n1 by NaN%", "invalid percentage"},
+	{"add n3", `did you mean "add NODES as a`},
 	{"nodes 5", `did you mean "options nodes=5"`},
 	{"options nodes=5", "move the header"},
 	{"drop the 1st Accept message from node n1", `did you mean "drop the {N} {msg} message from node {A} to node {B}"`},
@@ -176,6 +283,8 @@ func randomStep(random *choice.Stream) string {
 			words[k] = pick("n0", "n1", "n2", "the master", "a follower", "n0 and n2", "all nodes")
 		case "TIME":
 			words[k] = pick("10ms", "700ms", "2s", "15s")
+		case "PERCENT":
+			words[k] = pick("1%", "1.96%", "20%", "50%")
 		case "MESSAGE":
 			words[k] = pick(steps.Messages()[:16]...)
 		}
@@ -192,6 +301,7 @@ func TestSteps_RandomScenariosPassAllChecks(t *testing.T) {
 	for seed := range runs {
 		random := choice.NamedStream(seed, "steps")
 		options := []string{"nodes=3", "nodes=5", "witnesses=n2", "nodes=4,learners=n2", "lease-reads=true"}[seed%5]
+		options += []string{",drift=true", ",wall-clocks=true", ",drift=true,wall-clocks=true"}[seed%3]
 		text := fmt.Sprintf("scenario random; seed %d; options %s; write 60 keys", seed, options)
 		for count := 0; count < 8; {
 			step, err := steps.Parse(randomStep(random), 1, nil)

@@ -91,12 +91,23 @@ func (s *Stage) Master(tenths int64) *cluster.Node {
 	return s.Serving()
 }
 
-// Serving returns the node that currently holds the master lease, or nil if there is none.
+// Serving returns the node that currently holds the master lease, or nil if there is none. Leases can
+// overlap if Options.Drift is set. Serving then returns the holder with the highest ballot.
 func (s *Stage) Serving() *cluster.Node {
-	if holder := s.Truth.Leases.Holder; holder != core.NoSeat {
-		return s.Nodes[holder]
+	if s.Truth.Leases.Holder == core.NoSeat {
+		return nil
 	}
-	return nil
+	holder := s.Nodes[s.Truth.Leases.Holder]
+	if !s.Opts.Drift || !holder.IsRunning() {
+		return holder
+	}
+	for _, n := range s.Nodes {
+		isRival := n != holder && n.Truth == s.Truth && n.IsRunning() && n.Replica.Reads().Leased(n.ClockFn)
+		if isRival && s.Status(holder).Ballot.Less(s.Status(n).Ballot) {
+			holder = n
+		}
+	}
+	return holder
 }
 
 // Status returns the current status of the running node n.

@@ -24,32 +24,44 @@ type actionKind int
 
 const (
 	notAFault actionKind = iota
-	instant              // a fault without a duration
+	instant              // a fault without a duration, or an admin request
 	healable             // a fault that lasts until its optional "for" has passed, or until it is healed
 	fixedSpan            // a fault that needs "for", because it cannot be healed earlier
 )
+
+const waitTemplate = "wait TIME"
 
 var actions = []action{
 	{"kill NODES", healable, onRunning(kill)},
 	{"cut the power of NODES", healable, onEach(cutPower)},
 	{"pause NODES", healable, onRunning(pause)},
+	{"suspend NODES", healable, onRunning(suspend)},
 	{"restart NODES", instant, onRunning(restart)},
 	{"partition NODES", healable, partition},
 	{"partition NODES from NODES", healable, partition},
 	{"drop messages from NODES to NODES", healable, drop},
 	{"drop every MESSAGE from NODES to NODES", healable, drop},
 	{"delay messages from NODES to NODES by TIME", healable, delay},
+	{"slow the clock of NODES by PERCENT", healable, changeRate(slower)},
+	{"speed up the clock of NODES by PERCENT", healable, changeRate(faster)},
+	{"set the wall clock of NODES ahead by TIME", healable, setWallClock(ahead)},
+	{"set the wall clock of NODES back by TIME", healable, setWallClock(back)},
 	{"slow the disk of NODES", fixedSpan, onEach(slowDisk)},
 	{"fill the disk of NODES", fixedSpan, onEach(fillDisk)},
 	{"damage the disk of NODES", instant, onEach(damageDisk)},
 	{"wipe the disk of NODES", instant, onEach(wipeDisk)},
 	{"heal NODES", notAFault, heal},
-	{"transfer the leadership to NODES", notAFault, transfer},
+	{"transfer the leadership to NODES", instant, transfer},
+	{"add NODES as a voter", instant, changeMembers(core.MemberOpAdd, config.FaultAdd)},
+	{"add NODES as a learner", instant, changeMembers(core.MemberOpAddLearner, config.FaultAdd)},
+	{"promote NODES", instant, changeMembers(core.MemberOpPromote, config.FaultPromote)},
+	{"remove NODES", instant, changeMembers(core.MemberOpRemove, config.FaultRemove)},
+	{"replace NODES with NODES", instant, replaceMember},
 	{"write COUNT keys", notAFault, writeKeys},
 	{"start COUNT writers", notAFault, startWriters},
 	{"stop the writers", notAFault, stopWriters},
 	{"let NAME be NODES", notAFault, let},
-	{"wait TIME", notAFault, sleep},
+	{waitTemplate, notAFault, sleep},
 }
 
 // A lastingFault is a fault that a step has injected and that can be healed.
@@ -146,14 +158,19 @@ func restart(t *task, n *cluster.Node) error {
 }
 
 func pause(t *task, n *cluster.Node) error {
+	return t.stopProcess(n, config.FaultPause, n.Pause)
+}
+
+// stopProcess injects a fault of the given class by calling stop, which must pause n until the given time.
+func (t *task) stopProcess(n *cluster.Node, class config.Fault, stop func(until int64)) error {
 	// The node must count as paused until the fault is healed. Otherwise a check that runs earlier in the same
 	// instant would blame the node for the requests that it holds.
 	until := t.faultEnd() + 1
 	if n.PausedUntil >= until {
 		return fmt.Errorf("%s is paused already", n.Name())
 	}
-	t.stage.Counts[config.FaultPause]++
-	n.Pause(until)
+	t.stage.Counts[class]++
+	stop(until)
 	t.lasting(n.Self(), func() {
 		if n.PausedUntil == until {
 			n.PausedUntil = t.stage.Now
@@ -284,32 +301,6 @@ func (r *Run) unsurvivable(n *cluster.Node) error {
 	return fmt.Errorf("by design, the cluster cannot survive a loss of data on %s, because the other voters must be "+
 		"able to elect a master and hold every chosen entry. Lose fewer disks, or wait until a node votes again",
 		config.SeatNames(r.stage.Budget.Unavailable()|n.Self()))
-}
-
-// transfer requests a leadership transfer, unless the node is master already, and waits for the response.
-func transfer(t *task, o operands) error {
-	master := t.stage.Serving()
-	targets := t.each(o.nodes)
-	switch {
-	case len(targets) > 1:
-		return fmt.Errorf("a transfer needs one node instead of %s", config.SeatNames(o.nodes))
-	case master == nil:
-		return errNoMaster
-	case !targets[0].Up:
-		return fmt.Errorf("%s is down", targets[0].Name())
-	case master == targets[0]:
-		return nil
-	}
-	r := t.stage.SendAdmin(master, cluster.HandOver(targets[0].Name()), nil)
-	responded := func() (bool, string) { return r.Outcome != cluster.Pending, master.Name() + " has not responded" }
-	t.await("the transfer does not end", responded, func() {
-		if r.Outcome == cluster.NothingHappened {
-			t.abandon(fmt.Errorf("%s has refused the transfer: %s", master.Name(), r.Refused))
-			return
-		}
-		t.finish()
-	})
-	return nil
 }
 
 func let(t *task, o operands) error {

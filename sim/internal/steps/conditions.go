@@ -212,12 +212,17 @@ func (r *Run) describeNodes() string {
 }
 
 func (r *Run) describe(n *cluster.Node) []string {
+	if n.Off {
+		return []string{"removed and switched off"}
+	}
 	if !n.IsRunning() {
 		return []string{"down"}
 	}
 	status := r.stage.Status(n)
 	facts := []string{status.Role.String(), fmt.Sprintf("commit index %d", status.Commit)}
-	if n.PausedUntil > r.stage.Now {
+	if n.ClockStopped {
+		facts = append(facts, "suspended")
+	} else if n.PausedUntil > r.stage.Now {
 		facts = append(facts, "paused")
 	}
 	var unreachable core.SeatSet

@@ -28,10 +28,12 @@ const (
 var (
 	roles     = []string{theMaster, aFollower, allNodes, anyNode}
 	nodeName  = regexp.MustCompile(`^n[0-9]+$`)
+	theLeader = regexp.MustCompile(`\bthe leader\b`)
 	separator = regexp.MustCompile(`,? and | or |, ?`)
 )
 
 func (p *parser) selector(text string) (selector, error) {
+	text = theLeader.ReplaceAllString(text, theMaster)
 	included, excluded, hasExcept := strings.Cut(text, " except ")
 	s := selector{terms: separator.Split(included, -1)}
 	s.either = strings.Contains(included, " or ") || slices.Contains(s.terms, anyNode)
@@ -110,7 +112,7 @@ var errNoMaster = errors.New(`there is no master at that time. The prefix "when 
 func (r *Run) lookUp(term string) (core.SeatSet, error) {
 	switch {
 	case term == allNodes || term == anyNode:
-		return r.stage.Seats(), nil
+		return r.switchedOn(), nil
 	case term == theMaster && r.stage.Serving() == nil:
 		return 0, errNoMaster
 	case term == theMaster:
@@ -118,10 +120,21 @@ func (r *Run) lookUp(term string) (core.SeatSet, error) {
 	case r.names[term] != 0:
 		return r.names[term], nil
 	case nodeName.MatchString(term):
-		return 0, fmt.Errorf("%w %s: the nodes are n0 to n%d", errNoNode, term, len(r.stage.Nodes)-1)
+		return 0, fmt.Errorf("%w %s: the nodes are n0 to n%d. The options nodes and learners provide spare nodes",
+			errNoNode, term, len(r.stage.Nodes)-1)
 	default:
 		return 0, fmt.Errorf("the step that defines %q has not run yet", term)
 	}
+}
+
+// switchedOn returns all nodes except those that have been switched off after their removal.
+func (r *Run) switchedOn() (set core.SeatSet) {
+	for _, n := range r.stage.Nodes {
+		if !n.Off {
+			set |= n.Self()
+		}
+	}
+	return set
 }
 
 // each returns the nodes of a set in index order.

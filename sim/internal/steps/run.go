@@ -1,6 +1,7 @@
 package steps
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -48,6 +49,9 @@ const notReached = "the run does not reach this step"
 type Run struct {
 	Script
 	Outcomes []Outcome // one for each step
+	Notes    []Note    // the progress so far, oldest first
+	// OnNote, if not nil, is called with each note as soon as it is made.
+	OnNote func(Note)
 
 	stage     *stage.Stage
 	names     map[string]core.SeatSet // never iterated, so map order cannot affect a run
@@ -56,8 +60,10 @@ type Run struct {
 	faults    []*lastingFault
 	writers   []*stage.Writer
 	sent      [config.MaxNodes][len(oracle.MessageNames)]int // messages by sender and kind
-	acked     []string                                       // keys of the successful writes, except for those of the writers
+	acked     []string                                       // keys of the successful writes, except those of the writers
 	brokenAt  int                                            // line of a step that could not run, or 0
+
+	wallClockSet bool // a step has set a wall clock, and that fault has not been healed
 }
 
 // Install makes w execute the script. The world must be at time 0.
@@ -73,6 +79,7 @@ func (s Script) Install(w *cluster.World) {
 		r.names[n.Name()] = n.Self()
 	}
 	for k, step := range s.Steps {
+		w.StepClockError = max(w.StepClockError, step.args.ppm)
 		t := r.task(k)
 		if step.Timed {
 			r.after(step.At, t.arm)
@@ -120,6 +127,7 @@ func (r *Run) AfterEvent() {
 		}
 		return w.ended
 	})
+	r.remind()
 }
 
 // Prolongs implements cluster.Director.
@@ -184,6 +192,8 @@ type task struct {
 	outcome *Outcome
 	due     bool  // the step has no trigger left to wait for
 	waiting *wait // the latest wait, or nil
+	// tookEffect is true if the step counts as having run, even if it is abandoned later.
+	tookEffect bool
 }
 
 func (r *Run) task(k int) *task {
@@ -196,6 +206,9 @@ type wait struct {
 	test  test
 	then  func(held bool, actual string)
 	ended bool
+
+	limit           time.Duration
+	began, remindAt int64 // simulated times at which the wait began, and at which it is reported next
 }
 
 func (w *wait) end(held bool) {
@@ -209,7 +222,8 @@ func (w *wait) end(held bool) {
 
 // watch calls then as soon as the test holds, or else after limit.
 func (t *task) watch(test test, limit time.Duration, then func(held bool, actual string)) {
-	w := &wait{task: t, test: test, then: then}
+	w := &wait{task: t, test: test, then: then, limit: limit, began: t.stage.Now}
+	w.remindAt = w.began + int64(t.leases(reminderInterval))
 	t.waiting = w
 	t.waits = append(t.waits, w)
 	t.stage.Later(int64(limit), func() { w.end(false) })
@@ -246,8 +260,18 @@ func (t *task) awaitTrigger() {
 	case err != nil:
 		t.abandon(err)
 	default:
-		t.await("its trigger does not fire", fires, t.begin)
+		t.note("waiting until %s", t.step.trigger.text)
+		t.watch(fires, t.leases(maxWait), t.triggered)
 	}
+}
+
+// triggered ends the wait for the trigger.
+func (t *task) triggered(fired bool, actual string) {
+	if !fired {
+		t.abandon(fmt.Errorf("its trigger does not fire within %v: %s. %s", t.leases(maxWait), actual, t.triggerAdvice()))
+		return
+	}
+	t.begin()
 }
 
 func (t *task) begin() {
@@ -262,6 +286,7 @@ func (t *task) begin() {
 		err = t.tooLate()
 	}
 	if err != nil {
+		t.noteBegin()
 		t.abandon(err)
 		return
 	}
@@ -269,6 +294,7 @@ func (t *task) begin() {
 	t.outcome.At = t.stage.Now
 	t.outcome.Nodes = o.nodes
 	t.waiting = nil
+	t.noteBegin()
 	if s.IsFault() {
 		t.stage.TraceCluster(trace.Fault, int(t.each(o.nodes)[0].Seat), "step %s", s.Text)
 	} else {
@@ -319,6 +345,12 @@ func (t *task) fail(actual string) {
 }
 
 func (t *task) finish() {
+	t.noteEnd()
+	t.complete()
+}
+
+// complete records that the step has run, and continues its sequence.
+func (t *task) complete() {
 	t.outcome.Ended = t.stage.Now
 	t.outcome.Unapplied = ""
 	if !t.step.background {
@@ -326,13 +358,21 @@ func (t *task) finish() {
 	}
 }
 
-// abandon records why the step cannot run. That ends its sequence, unless the step is optional and due.
+// abandon records why the step cannot run. That ends its sequence, unless the step is optional and due. A step
+// that has already taken effect counts as having run.
 func (t *task) abandon(reason error) {
-	if t.step.optional && t.due && !errors.Is(reason, errNoNode) {
+	switch {
+	case t.tookEffect:
+		t.note("  interrupted after %s: %v", t.since(t.outcome.At), reason)
+		t.complete()
+		return
+	case t.step.optional && t.due && !errors.Is(reason, errNoNode):
+		t.note("  skipped: %v", reason)
 		t.outcome.Excused = true
-		t.finish()
-	} else if t.brokenAt == 0 {
-		t.brokenAt = t.step.Line
+		t.complete()
+	default:
+		t.note("  did not run") // Incomplete gives the reason
+		t.brokenAt = cmp.Or(t.brokenAt, t.step.Line)
 	}
 	t.outcome.Unapplied = reason.Error()
 	t.stage.TraceCluster(trace.World, -1, "line %d does not run: %v", t.step.Line, reason)

@@ -33,15 +33,18 @@ type Step struct {
 // A claim is a condition with its arguments.
 type claim struct {
 	*condition
+	text    string // the condition as it was written
 	negated bool
 	args    arguments
 }
 
-// IsFault reports whether the step injects a fault.
+// IsFault reports whether the step injects a fault or sends an admin request.
 func (s Step) IsFault() bool { return s.action != nil && s.action.kind != notAFault }
 
 // IsExpectation reports whether the step states an expectation.
 func (s Step) IsExpectation() bool { return s.expected != nil }
+
+func (s Step) sleeps() bool { return s.action != nil && s.action.template == waitTemplate }
 
 // Without returns a copy of all without the step at index k. If later steps depend on the time or the
 // trigger of that step, a step that does nothing takes its place.
@@ -130,6 +133,9 @@ func (p *parser) body(s *Step, text string) (err error) {
 	if strings.HasPrefix(text, "at ") || strings.HasPrefix(text, "when ") {
 		return errors.New(`a colon must follow the time or the condition, as in "at 2s: kill n1"`)
 	}
+	if strings.HasPrefix(text, "stop the clock") {
+		return errors.New(`a clock stops together with its process: write "suspend NODES"`)
+	}
 	if text, s.span, err = cutTime(text, " for "); err != nil {
 		return err
 	}
@@ -181,7 +187,7 @@ func (p *parser) claim(text string) (*claim, error) {
 	} else if err != nil {
 		return nil, err
 	}
-	return &claim{condition: &conditions[k/2], negated: k%2 == 1, args: args}, nil
+	return &claim{condition: &conditions[k/2], text: text, negated: k%2 == 1, args: args}, nil
 }
 
 // validate rejects the combinations that are meaningless, or that would hold in every run.
@@ -189,7 +195,7 @@ func (s *Step) validate() error {
 	expectsEvent := s.expected != nil && s.expected.event
 	switch {
 	case s.optional && !s.IsFault():
-		return errors.New(`only a fault can be optional: remove "optional:"`)
+		return errors.New(`only a fault or an admin request can be optional: remove "optional:"`)
 	case s.trigger != nil && s.trigger.event && s.trigger.negated:
 		return fmt.Errorf(`this trigger would fire at once: did you mean "when %s"?`, s.trigger.positive)
 	case s.span > 0 && s.within > 0:

@@ -3,6 +3,7 @@ package steps
 import (
 	"errors"
 	"fmt"
+	"math"
 	"regexp"
 	"slices"
 	"strconv"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
@@ -18,6 +20,7 @@ type arguments struct {
 	selectors []selector // one for each NODES
 	time      time.Duration
 	count     int
+	ppm       int              // the value of PERCENT, in parts per million
 	message   core.MessageKind // 0 if the phrase has no MESSAGE
 	name      string
 }
@@ -67,6 +70,7 @@ type binding struct{ placeholder, text string }
 var inflections = map[string]string{ // never iterated, so map order cannot affect a run
 	"an": "a", "are": "is", "have": "has", "disks": "disk", "key": "keys", "writer": "writers",
 	"write": "writes", "succeeds": "succeed", "votes": "vote", "do": "does", "lack": "lacks",
+	"clocks": "clock", "crash": "kill", "leader": "master",
 }
 
 // match reports whether words have the form of template, in which a placeholder stands for one or more words.
@@ -103,6 +107,8 @@ func (p *parser) argument(args *arguments, b binding) (err error) {
 		if err != nil || args.count < 1 || args.count > maxCount {
 			return fmt.Errorf("invalid count %q: expected a number from 1 to %d", b.text, maxCount)
 		}
+	case "PERCENT":
+		args.ppm, err = parsePercent(b.text)
 	case "MESSAGE":
 		kind := slices.Index(oracle.MessageNames[:], b.text)
 		if kind < 0 {
@@ -130,6 +136,19 @@ func parseTime(text string) (time.Duration, error) {
 		return 0, fmt.Errorf("invalid time %q: expected a value such as 1.5s or 200ms, up to 1h", text)
 	}
 	return d, nil
+}
+
+// parsePercent parses the error of a clock's rate, and returns it in parts per million.
+func parsePercent(text string) (int, error) {
+	number, hasSign := strings.CutSuffix(text, "%")
+	percent, err := strconv.ParseFloat(strings.TrimSpace(number), 64)
+	ppm := math.Round(percent * ppmPerPercent)
+	inRange := ppm >= 1 && ppm <= config.MaxClockError
+	if !hasSign || err != nil || !inRange {
+		return 0, fmt.Errorf("invalid percentage %q: expected a value such as 1.5%%, up to %d%%",
+			text, config.MaxClockError/ppmPerPercent)
+	}
+	return int(ppm), nil
 }
 
 // Closest returns the candidate that is most similar to text, by the share of letter pairs that both have
