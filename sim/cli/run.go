@@ -40,6 +40,9 @@ func runCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if !trace {
+				followSteps(cmd, w)
+			}
 			r := runOne(cmd, w, trace)
 			if file != "" {
 				rec := record(cmd, &r)
@@ -78,6 +81,9 @@ func replayCommand() *cobra.Command {
 			w, err := src.world()
 			if err != nil {
 				return err
+			}
+			if quiet {
+				followSteps(cmd, w)
 			}
 			r := runOne(cmd, w, !quiet)
 			return report(cmd, &src, &r)

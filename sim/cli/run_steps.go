@@ -3,14 +3,15 @@ package cli
 import (
 	"fmt"
 	"io"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
-	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/internal/steps"
 )
+
+// seedsPerReport is the number of seeds after which runSeeds reports its progress.
+const seedsPerReport = 10
 
 // runSeeds runs a scenario with consecutive seeds. It stops at the first run that fails or skips a step, and
 // reports that run.
@@ -30,6 +31,9 @@ func runSeeds(cmd *cobra.Command, src *source, count int) error {
 			return report(cmd, src, &r)
 		}
 		hashes[r.Hash] = true
+		if passed := int(k) + 1; passed%seedsPerReport == 0 && passed < count {
+			fmt.Fprintf(cmd.ErrOrStderr(), "%d of %d seeds have passed\n", passed, count)
+		}
 	}
 	if asJSON(cmd) {
 		return printJSON(cmd.OutOrStdout(), map[string]any{"seeds": count, "from": first, "distinct": len(hashes)})
@@ -38,24 +42,31 @@ func runSeeds(cmd *cobra.Command, src *source, count int) error {
 	return nil
 }
 
-// printSteps prints each step that has finished, with the time at which it began, and each skipped fault.
+// followSteps makes w print the progress of its steps while it runs. With JSON output, the progress goes to
+// standard error.
+func followSteps(cmd *cobra.Command, w *cluster.World) {
+	run, hasSteps := w.Director.(*steps.Run)
+	if !hasSteps {
+		return
+	}
+	out := cmd.OutOrStdout()
+	if asJSON(cmd) {
+		out = cmd.ErrOrStderr()
+	}
+	run.OnNote = func(n steps.Note) { printNote(out, n) }
+}
+
+// printSteps prints the progress of the steps of a finished run, unless followSteps has already printed it.
 func printSteps(out io.Writer, r *cluster.Result) {
 	run := steps.Of(r)
-	for k, outcome := range run.Outcomes {
-		step := run.Steps[k]
-		if outcome.Excused {
-			fmt.Fprintf(out, " skipped  line %-3d %s: %s\n", step.Line, step.Text, outcome.Unapplied)
-		}
-		if outcome.Unapplied != "" {
-			continue
-		}
-		line := fmt.Sprintf("%7ss  line %-3d %s", seconds(outcome.At), step.Line, step.Text)
-		if nodes := config.SeatNames(outcome.Nodes); outcome.Nodes != 0 && !strings.Contains(step.Text, nodes) {
-			line += " (" + nodes + ")"
-		}
-		if step.IsExpectation() {
-			line += fmt.Sprintf(": met after %ss", seconds(outcome.Ended-outcome.At))
-		}
-		fmt.Fprintln(out, line)
+	if run.OnNote != nil {
+		return
 	}
+	for _, n := range run.Notes {
+		printNote(out, n)
+	}
+}
+
+func printNote(out io.Writer, n steps.Note) {
+	fmt.Fprintf(out, "%7ss  line %-3d %s\n", seconds(n.At), n.Line, n.Text)
 }

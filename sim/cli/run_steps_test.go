@@ -1,13 +1,17 @@
 package cli
 
 import (
+	"encoding/json"
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/openvstorage/arakoon-go/sim/internal/replay"
 	"github.com/openvstorage/arakoon-go/sim/internal/steps"
 )
 
@@ -59,6 +63,29 @@ func TestScenarioSeedThatFailsCanBeReplayedShownAndShrunk(t *testing.T) {
 	require.Contains(t, out, message)
 	code, _, _ = call(t, "run", file+".min", "--seeds", "2")
 	require.Equal(t, exitUsage, code, "a seed would hardly vary a recorded run")
+}
+
+func TestScenarioPrintsItsStepsWhileTheyRun(t *testing.T) {
+	const text = "scenario test\noptions clients=0\nkill all nodes for 6s\nexpect there is a master within 9s\n"
+	rec, err := replay.ParseRecording("f", text)
+	require.NoError(t, err)
+	var printed strings.Builder
+	cmd := runCommand()
+	cmd.SetOut(&printed)
+	w := rec.World()
+	followSteps(cmd, w)
+	w.RunUntil(int64(5900 * time.Millisecond))
+	require.Contains(t, printed.String(), "line 4   expect there is a master within 9s\n")
+	require.Regexp(t, `line 4 +still waiting after 5\.\d+s of at most 9s: there is no master\n$`, printed.String())
+
+	file := scenarioFile(t, text)
+	_, out, _ := call(t, "run", file)
+	require.True(t, strings.HasPrefix(out, printed.String()), out)
+	require.Equal(t, 1, strings.Count(out, "met after"))
+
+	_, out, errs := call(t, "run", file, "--output=json")
+	require.True(t, json.Valid([]byte(out)), out)
+	require.Contains(t, errs, printed.String())
 }
 
 func TestScenarioWithASkippedStepNeverPasses(t *testing.T) {
