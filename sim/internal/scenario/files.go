@@ -17,15 +17,19 @@ var files embed.FS
 func fileScenarios() []Scenario {
 	return []Scenario{
 		fromFile("forced", "forced-ignored"),
+		fromFile("new-members", ""),
 		fromFile("preferred", "preferred-thrashes"),
 		fromFile("stopped-reader", "clock-before-view"),
+		fromFile("successor-crashes", ""),
+		fromFile("suspended-master", "read-unconfirmed"),
 		fromFile("sync-stall", "heartbeat-waits"),
 		fromFile("uneven-leases", "grant-own-period"),
 		fromFile("witness", "witness-stands"),
 	}
 }
 
-// fromFile loads an embedded scenario that must detect the given bug. It panics if the file is invalid.
+// fromFile loads an embedded scenario that must detect the given bug, unless bug is "". It panics if the file
+// is invalid.
 func fromFile(name, bug string) Scenario {
 	path := "files/" + name + ".scenario"
 	text, err := files.ReadFile(path)
