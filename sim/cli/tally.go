@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -83,8 +84,9 @@ func medianOf(all []uint64) uint64 {
 // rates formats the fuzzer's throughput. Seeds are measured per second of wall-clock time, and
 // events and simulated time per second of worker CPU time.
 func (t *tally) rates(wall time.Duration) string {
+	seeds := cmp.Or(t.seeds, t.focused) // a sweep that starts at a focused seed has no other runs
 	return fmt.Sprintf("%d seeds, %.1f seeds/s, %.0f events and %.0f virtual seconds per core second, %d failures",
-		t.seeds, float64(t.seeds)/max(wall.Seconds(), 0.001), t.cost.eventRate(), t.cost.virtualRate(), len(t.failed))
+		seeds, float64(seeds)/max(wall.Seconds(), 0.001), t.cost.eventRate(), t.cost.virtualRate(), len(t.failed))
 }
 
 // substantial counts the seeds that did enough work for the targets of p.

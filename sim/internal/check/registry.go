@@ -118,7 +118,7 @@ var registry = []Check{
 	{ID: "linearizable", Observable: true, Source: "internal/check/linearizable.go",
 		Summary:     "the client history is linearizable, according to both a log-order checker and a search-based checker",
 		Explanation: "The client history is not linearizable: no order of the operations produces the observed responses."},
-	{ID: "fresh-reads", Source: "internal/oracle/check_serving.go",
+	{ID: "fresh-reads", Observable: true, Source: "internal/oracle/check_serving.go",
 		Summary:     "a linearizable read on any node sees all that was visible on some node, and a restarted node serves no state below its commit index",
 		Explanation: "A node served a read without first establishing that its state was current. An etcd client would see the revision decrease, or miss an update that another client has seen."},
 	{ID: "reads-after-restart", Source: "internal/oracle/check_restart_reads.go",
