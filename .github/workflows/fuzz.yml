@@ -52,7 +52,7 @@ jobs:
       - run: .ci/build arakoon-sim-mutants && mkdir -p sim-out/shard
       - run: >
           bin/arakoon-sim-mutants fuzz --profile soak --for 20m --jobs "$(nproc)"
-          --canary --inject query-unconfirmed --json sim-out/shard/canary.json
+          --canary --inject read-unconfirmed --json sim-out/shard/canary.json
       - if: always()
         uses: actions/upload-artifact@v4
         with:
