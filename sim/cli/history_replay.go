@@ -3,6 +3,9 @@ package cli
 import (
 	"context"
 	"fmt"
+
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/replay"
 )
 
 // takeSaved returns the next saved failure to replay, or nil if there is none. Neither the time limit nor a failure
@@ -27,7 +30,7 @@ func (c *runner) replay(saved *savedFailure) error {
 	}
 	valid := false
 	for _, task := range tasks {
-		a, _, err := c.runChecked(task, true)
+		a, _, err := c.runChecked(task, saved.Check == "deterministic")
 		if err != nil {
 			return err
 		}
@@ -41,7 +44,7 @@ func (c *runner) replay(saved *savedFailure) error {
 		if err := c.h.addReplayFailure(saved, task, a); err != nil {
 			return err
 		}
-		if a.Failure.Check == saved.Check {
+		if saved.matches(a.Failure) {
 			break
 		}
 	}
@@ -51,7 +54,7 @@ func (c *runner) replay(saved *savedFailure) error {
 	return nil
 }
 
-// addReplayFailure records that a run of a saved failure has failed. If another check has failed than before, the
+// addReplayFailure records that a run of a saved failure has failed. If it has failed in another way than before, the
 // failure belongs to a group of its own.
 func (h *fuzzer) addReplayFailure(saved *savedFailure, task seedTask, a *seedResult) error {
 	id, _ := parseRunID(saved.Run)
@@ -60,7 +63,7 @@ func (h *fuzzer) addReplayFailure(saved *savedFailure, task seedTask, a *seedRes
 		return err
 	}
 	f.saved = saved
-	if a.Failure.Check == saved.Check {
+	if saved.matches(a.Failure) {
 		f.pattern = saved.Pattern
 	}
 	if task.Schedule != "" {
@@ -77,4 +80,15 @@ func (h *fuzzer) addReplayFailure(saved *savedFailure, task seedTask, a *seedRes
 	defer h.mu.Unlock()
 	h.addFailure(f)
 	return nil
+}
+
+// matches reports whether a replay has failed in the saved way. The schedule may have another kind of message
+// than its group, because shrinking only preserves the check.
+func (f *savedFailure) matches(failure *cluster.Failure) bool {
+	if failure.Check != f.Check {
+		return false
+	}
+	rec, err := replay.ParseRecording("schedule", f.schedule)
+	return messagePattern(failure.Text) == f.Pattern ||
+		err == nil && messagePattern(firstLine(failure.Text)) == messagePattern(rec.Message)
 }

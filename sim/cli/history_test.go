@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 )
 
 // nights runs sweeps of two shards that share a history.
@@ -241,4 +243,12 @@ func TestGuideShowsTheWorkflowOfTheRepository(t *testing.T) {
 	_, withoutHeader, found := strings.Cut(string(workflow), "\nname: ")
 	require.True(t, found)
 	require.True(t, strings.Contains(string(guide), withoutHeader), "copy the workflow into the guide")
+}
+
+func TestHistory_AnotherFailureOfTheSameCheckIsAnotherGroup(t *testing.T) {
+	saved := &savedFailure{Check: "agreement", Pattern: "n# forgot a value", schedule: "seed 1\nfailure n0 chose 2 values\n"}
+	for text, want := range map[string]bool{"n1 forgot a value": true, "n2 chose 3 values": true, "n1 lied": false} {
+		require.Equal(t, want, saved.matches(&cluster.Failure{Check: "agreement", Text: text}), text)
+		require.False(t, saved.matches(&cluster.Failure{Check: "liveness", Text: text}))
+	}
 }

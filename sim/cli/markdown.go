@@ -90,7 +90,7 @@ func (m *markdown) groups(heading string, groups []failureGroup) {
 
 func (m *markdown) group(g *failureGroup) {
 	m.line("#### `%s` (%s): %s\n", g.Check, g.Class, g.occurrences())
-	text := firstLine(g.Text)
+	text := printable(firstLine(g.Text))
 	if len(text) > maxSummaryText {
 		text = strings.ToValidUTF8(text[:maxSummaryText], "") + " ..."
 	}

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode"
 )
 
 // maxListed is the maximum number of runs or shards that one line of output lists.
@@ -117,6 +118,8 @@ var (
 	quotedString = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)
 	// anyNumber matches addresses, hashes, durations and decimal numbers.
 	anyNumber = regexp.MustCompile(`\b0x[0-9a-f]+|\b[0-9a-f]{8,}\b|(?:\d+(?:\.\d+)?(?:[nµm]?s|[mh]))+\b|\d+(?:\.\d+)*`)
+	// innermostData matches a list, or a structure with its type, that contains no other.
+	innermostData = regexp.MustCompile(`[\w.]*\{[^{}]*\}|\[[^\[\]]*\]`)
 	// panicSite matches a stack trace from the call of panic to the first function outside the
 	// runtime, and captures the name of that function without the directory of its package.
 	panicSite = regexp.MustCompile(`(?m)^panic\(.*\n.*\n(?:runtime\..*\n.*\n)*(?:\S*/)?(\S+)\(`)
@@ -124,12 +127,17 @@ var (
 
 // messagePattern reduces a failure message to the part that is the same for all runs that fail in
 // the same way. That is its first line up to a semicolon, after which checks list the state of the
-// nodes, with placeholders for numbers and quoted strings. For a panic, it adds the function that
-// raised it, because unrelated bugs cause the same runtime errors.
+// nodes, with placeholders for numbers, quoted strings, lists and structures. For a panic, it adds
+// the function that raised it, because unrelated bugs cause the same runtime errors.
 func messagePattern(text string) string {
 	pattern := quotedString.ReplaceAllString(firstLine(text), `"…"`)
+	for innermostData.MatchString(pattern) {
+		pattern = innermostData.ReplaceAllString(pattern, "…")
+	}
 	pattern, _, _ = strings.Cut(pattern, "; ")
+	pattern, _, _ = strings.Cut(pattern, "{") // a key with a line break has cut the line short
 	pattern = anyNumber.ReplaceAllString(pattern, "#")
+	pattern = printable(pattern)
 	if site := panicSite.FindStringSubmatch(text); site != nil {
 		pattern += " in " + site[1]
 	}
@@ -146,11 +154,21 @@ func (g *failureGroup) print(out io.Writer, inject string) {
 	if g.Count > 0 {
 		fmt.Fprintf(out, "  runs: %s\n", runs)
 	}
-	fmt.Fprintf(out, "  for example: %s\n", firstLine(g.Text))
+	fmt.Fprintf(out, "  for example: %s\n", printable(firstLine(g.Text)))
 	printHarmSearch(out, g.Check, inject)
 	shows := "the full trace"
 	if g.Schedule != "" {
 		shows = fmt.Sprintf("smallest reproduction: %d events", g.Events)
 	}
 	printHints(out, hint{g.Replay, shows})
+}
+
+// printable replaces control characters and invalid UTF-8, which come from binary keys.
+func printable(text string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsControl(r) {
+			return unicode.ReplacementChar
+		}
+		return r
+	}, text)
 }

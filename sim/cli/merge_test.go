@@ -294,6 +294,8 @@ func TestMessagePatternOmitsTheDetailsOfARun(t *testing.T) {
 		"n1 accepted instance 9 in ballot 2.1\nmore":            "n# accepted instance # in ballot #",
 		`n0 returned "a; \"b\"" for key "k"`:                    `n# returned "…" for key "…"`,
 		"digest c1fd194bac3a5d1a at 0xc000ab after 1m2.5s, 3ms": "digest # at # after #, #",
+		"mvcc.Txn{If:[{Key:a;b}]} returned {Value:[1 2]} at 3":  "… returned … at #",
+		"a\x00b is in mvcc.Put{Key:\n}":                         "a\ufffdb is in mvcc.Put",
 		"n0 has applied 29 of 32; [n0 follower ballot=0.0]":     "n# has applied # of #",
 	} {
 		require.Equal(t, want, messagePattern(text))

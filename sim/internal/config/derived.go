@@ -91,3 +91,9 @@ var sectorRules = []string{SectorsAny, SectorsPSOW, SectorsAtomic}
 
 // Tenths returns the duration of n tenths of a lease period.
 func (o *Options) Tenths(n int) time.Duration { return o.Lease * time.Duration(n) / 10 }
+
+// SafeClockError is the largest value of ClockError for which the leases of the nodes are safe.
+const SafeClockError = 19_600
+
+// HasUndeclaredDrift reports whether the clocks may break the protocol's bound although the checks rely on it.
+func (o Options) HasUndeclaredDrift() bool { return !o.Drift && o.ClockError > SafeClockError }

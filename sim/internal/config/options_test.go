@@ -101,7 +101,7 @@ func TestSwarmReachesEverything(t *testing.T) {
 			}
 			seen[f.Name][f.Print(&o)] = true
 		}
-		require.True(t, o.Drift || o.ClockError <= 19_600, "seed %d: clocks must stay within the declared drift", seed)
+		require.False(t, o.HasUndeclaredDrift(), "seed %d: clocks must stay within the declared drift", seed)
 		require.False(t, o.MayReadStale(), "seed %d: stale reads must never be excused", seed)
 	}
 	require.Equal(t, FaultSet(1<<SlotFaults)-1, all)

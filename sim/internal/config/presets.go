@@ -53,7 +53,7 @@ var Presets = []preset{
 	{"leases", func(o *Options, s *choice.Stream) {
 		o.simplify(FaultRestartGrantors, FaultIsolateMaster, FaultRestart, FaultKillMaster, FaultMasterLink, FaultPauseMaster)
 		o.Delay = "local"
-		o.ClockError = 19_600
+		o.ClockError = SafeClockError
 		o.AdverseClocks = true
 	}},
 	// Lease grants arrive long after their heartbeat round has ended.

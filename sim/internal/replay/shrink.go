@@ -203,6 +203,9 @@ func (s *shrinker) tryBy(d choice.Decider, o config.Options, decisions []choice.
 	if o.Validate() != nil { // invalid options would cause an unrelated failure
 		return false
 	}
+	if o.HasUndeclaredDrift() && !s.initial.Options.HasUndeclaredDrift() {
+		return false // even correct code would fail
+	}
 	if s.target.Check == steps.Check && o != s.current.Options {
 		return false // an expectation need not hold in another cluster
 	}

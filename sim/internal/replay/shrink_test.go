@@ -229,3 +229,13 @@ func TestFailuresAreAlike(t *testing.T) {
 		require.Equal(t, c.want, sameFailure(&c.a, &c.b), "%v %v", c.a, c.b)
 	}
 }
+
+// Without the option drift, such clocks would fail correct code too, so the schedule would outlive the fix.
+func TestShrinkKeepsTheDeclarationOfDriftingClocks(t *testing.T) {
+	rec := noise()
+	rec.Options.Drift = true
+	rec.Options.ClockError = config.MaxClockError
+	s, err := shrink(rec, Budget{}, failsIf(func(r *Recording) bool { return r.Options.ClockError == config.MaxClockError }))
+	require.NoError(t, err)
+	require.True(t, s.Options.Drift)
+}

@@ -20,7 +20,6 @@ const (
 // These errors of a clock's rate are in parts per million.
 const (
 	ppmPerPercent = 10_000
-	safeDrift     = 19_600 // the largest error that the margin of a lease covers
 )
 
 // errNeedsDrift prevents a false alarm. Without the option, the checks would blame the cluster for overlapping leases.
@@ -41,7 +40,7 @@ func suspend(t *task, n *cluster.Node) error {
 // changeRate returns an action that makes monotonic clocks run slower or faster.
 func changeRate(direction int64) func(*task, operands) error {
 	return func(t *task, o operands) error {
-		if o.ppm > safeDrift && !t.stage.Opts.Drift {
+		if o.ppm > config.SafeClockError && !t.stage.Opts.Drift {
 			return errNeedsDrift
 		}
 		for _, n := range t.each(o.nodes) {
