@@ -32,7 +32,8 @@ func (c canaryResult) String() string {
 		return fmt.Sprintf("The canary was found: the injected bug %s fails the check %s in run %s.", c.Bug, c.Check, c.Run)
 	}
 	return fmt.Sprintf("The canary was NOT found: %s did not detect the injected bug %s, so a sweep may miss "+
-		"real bugs too. Next: run make mutants, and look for a change that has weakened a check or a workload.",
+		"real bugs too. Next: allow more time if only a few seeds have run. Otherwise run make mutants, and "+
+		"look for a change that has weakened a check or a workload.",
 		counted(c.Seeds, "seed"), c.Bug)
 }
 

@@ -113,22 +113,29 @@ func (h *fuzzer) explain(ctx context.Context) {
 		if !f.fromSchedule {
 			h.log("shrinking the failure of " + f.run)
 		}
-		f.artifacts = f.writeArtifacts(ctx, filepath.Join(h.out, dir), shrinkEvents/min(len(list), maxDetailed))
+		f.artifacts = f.writeArtifacts(ctx, filepath.Join(h.out, dir), h.shrinkFlags(len(list)))
 	}
+}
+
+// shrinkFlags returns the flags for shrinking each of the given number of failures. A schedule for the history must
+// stay in its group, because it would otherwise keep track of another bug.
+func (h *fuzzer) shrinkFlags(failures int) []string {
+	return []string{"--events", strconv.Itoa(shrinkEvents / min(failures, maxDetailed)),
+		"--same-message=" + strconv.FormatBool(h.history != nil)}
 }
 
 // writeArtifacts writes a shrunk schedule and an HTML page for the failure into dir. It runs the
 // shrink and show commands as subprocesses, because a shrunk run may hang or exhaust memory even if
 // the original did not. If the commands do not reproduce the failure, the paths in the result are
 // empty.
-func (f *failedSeed) writeArtifacts(ctx context.Context, dir string, events int) (k artifacts) {
+func (f *failedSeed) writeArtifacts(ctx context.Context, dir string, shrinkFlags []string) (k artifacts) {
 	k.missing = os.MkdirAll(dir, 0o755)
 	if k.missing != nil {
 		return k
 	}
 	schedule := filepath.Join(dir, "min.schedule")
 	page := filepath.Join(dir, "page.html")
-	command := []string{"shrink", "--out", schedule, "--events", strconv.Itoa(events)}
+	command := append([]string{"shrink", "--out", schedule}, shrinkFlags...)
 	if f.fromSchedule {
 		command = []string{"run", "--record", schedule}
 	}

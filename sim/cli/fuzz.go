@@ -131,9 +131,6 @@ expectations about performance missed, 130 interrupted, 143 terminated.`,
 	checkFlags(cmd)
 	requireCoverageFlag(f, &h.requireCoverage)
 	h.files.flags(f)
-	for _, other := range []string{"history", "junit", "summary", "shard", "require-coverage"} {
-		cmd.MarkFlagsMutuallyExclusive("canary", other)
-	}
 	return cmd
 }
 
@@ -159,6 +156,11 @@ func (h *fuzzer) prepare(cmd *cobra.Command, profileName string, seeds uint64) (
 	}
 	if h.canary && h.inject == "" {
 		return usagef("--canary needs a bug to find: add --inject BUG")
+	}
+	for _, other := range []string{"history", "junit", "summary", "shard", "require-coverage"} {
+		if h.canary && cmd.Flags().Changed(other) {
+			return usagef("--canary cannot be combined with --%s: pass its --json report to merge instead", other)
+		}
 	}
 	h.log = func(line string) { fmt.Fprintln(cmd.ErrOrStderr(), line) }
 	if h.duration == 0 && seeds == 0 {

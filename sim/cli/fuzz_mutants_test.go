@@ -3,6 +3,7 @@
 package cli
 
 import (
+	"encoding/json"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -101,11 +102,16 @@ func TestFuzzReplaysASavedScheduleWithThePresentBuild(t *testing.T) {
 		require.Empty(t, errs)
 		return text
 	}
-	require.Contains(t, night("smoke:1", "vote-before-sync"), "1 new, 0 still failing")
+	require.Regexp(t, `[1-9] new, 0 still failing`, night("smoke:1", "vote-before-sync"))
 	saved, err := filepath.Glob(filepath.Join(history, failuresDir, "*"))
 	require.NoError(t, err)
-	code, _, _ := call(t, "replay", "--quiet", saved[0])
-	require.Equal(t, exitSafety, code)
+	for _, file := range saved {
+		code, text, _ := call(t, "replay", "--quiet", "--output", "json", file)
+		require.Equal(t, exitSafety, code)
+		var o outcome
+		require.NoError(t, json.Unmarshal([]byte(text), &o))
+		require.Equal(t, groupID(o.Check, messagePattern(o.Text))+".schedule", filepath.Base(file))
+	}
 
 	text := night("smoke:2", "vote-before-sync")
 	require.Contains(t, text, "0 new, 1 still failing")

@@ -158,6 +158,7 @@ func (h *history) addGroup(s *sweepResults, g *failureGroup, reports []*summary,
 		return
 	}
 	f.schedule = string(text)
+	g.File = h.path(f)
 }
 
 // rates returns the totals of the most recent commits.

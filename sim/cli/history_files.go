@@ -116,25 +116,45 @@ func loadHistory(dir string) (*history, error) {
 
 // loadEach passes the name, the header and the body of each entry in a subdirectory to add.
 func (h *history) loadEach(subdirectory string, add func(name, header, body string) error) error {
-	files, err := os.ReadDir(filepath.Join(h.dir, subdirectory))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("reading the history: %w", err)
+	dir := filepath.Join(h.dir, subdirectory)
+	info, err := os.Lstat(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err == nil && !info.IsDir() { // following a link could move the files of another program
+		h.noteDamage(dir, errors.New("it is not a directory"))
+		return nil
+	}
+	files, err := os.ReadDir(dir)
+	if err != nil {
+		return fmt.Errorf("reading the history: %w\n  next: check the permissions of the directory", err)
 	}
 	for _, file := range files {
-		name := filepath.Join(subdirectory, file.Name())
-		path := filepath.Join(h.dir, name)
-		header, body, err := readEntry(path)
+		path := filepath.Join(dir, file.Name())
+		if !file.Type().IsRegular() {
+			h.noteDamage(path, errors.New("it is not a regular file"))
+			continue
+		}
+		text, err := os.ReadFile(path)
+		var header, body string
 		if err == nil {
-			err = add(name, header, body)
+			header, body, err = parseEntry(string(text))
+		}
+		if err == nil {
+			err = add(filepath.Join(subdirectory, file.Name()), header, body)
 		}
 		if err != nil {
-			h.damaged = append(h.damaged, path)
-			h.errors = append(h.errors, fmt.Sprintf("the entry %s of the history is ignored: %v\n"+
-				"  next: restore it from an earlier copy if you need it. merge --save moves it to %s",
-				path, err, filepath.Join(h.dir, damagedDir)))
+			h.noteDamage(path, err)
 		}
 	}
 	return nil
+}
+
+func (h *history) noteDamage(path string, reason error) {
+	h.damaged = append(h.damaged, path)
+	h.errors = append(h.errors, fmt.Sprintf("the entry %s of the history is ignored: %v\n"+
+		"  next: restore it from an earlier copy if you need it. merge --save moves it to %s",
+		path, reason, filepath.Join(h.dir, damagedDir)))
 }
 
 func (h *history) addFailure(name, header, body string) error {
@@ -172,13 +192,8 @@ func checkEntry(version int, name, wantName string) error {
 	}
 }
 
-// readEntry verifies the checksum of a file of the history, and returns its JSON header and the text after it.
-func readEntry(path string) (header, body string, err error) {
-	data, err := os.ReadFile(path)
-	if err != nil {
-		return "", "", err
-	}
-	text := string(data)
+// parseEntry verifies the checksum of a file of the history, and returns its JSON header and the text after it.
+func parseEntry(text string) (header, body string, err error) {
 	end := strings.LastIndex(text, checksumPrefix)
 	if end < 0 || text[end:] != checksumLine(text[:end]) {
 		return "", "", errors.New("its checksum is missing or wrong, so it is incomplete or has been changed")
@@ -220,6 +235,9 @@ func (h *history) setAsideDamaged() error {
 		dir := filepath.Join(h.dir, damagedDir)
 		if err := os.MkdirAll(dir, 0o755); err != nil {
 			return err
+		}
+		if info, err := os.Lstat(dir); err != nil || !info.IsDir() {
+			return fmt.Errorf("%s is not a directory", dir)
 		}
 		if err := os.Rename(path, filepath.Join(dir, filepath.Base(path))); err != nil {
 			return err

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
-	"github.com/openvstorage/arakoon-go/sim/internal/replay"
 )
 
 // takeSaved returns the next saved failure to replay, or nil if there is none. Neither the time limit nor a failure
@@ -63,9 +62,7 @@ func (h *fuzzer) addReplayFailure(saved *savedFailure, task seedTask, a *seedRes
 		return err
 	}
 	f.saved = saved
-	if saved.matches(a.Failure) {
-		f.pattern = saved.Pattern
-	}
+
 	if task.Schedule != "" {
 		f.fromSchedule = true
 		f.name = h.history.path(saved)
@@ -82,13 +79,7 @@ func (h *fuzzer) addReplayFailure(saved *savedFailure, task seedTask, a *seedRes
 	return nil
 }
 
-// matches reports whether a replay has failed in the saved way. The schedule may have another kind of message
-// than its group, because shrinking only preserves the check.
+// matches reports whether a replay has failed in the saved way.
 func (f *savedFailure) matches(failure *cluster.Failure) bool {
-	if failure.Check != f.Check {
-		return false
-	}
-	rec, err := replay.ParseRecording("schedule", f.schedule)
-	return messagePattern(failure.Text) == f.Pattern ||
-		err == nil && messagePattern(firstLine(failure.Text)) == messagePattern(rec.Message)
+	return failure.Check == f.Check && messagePattern(failure.Text) == f.Pattern
 }

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -208,10 +209,13 @@ func TestCanary_DecidesTheResultButIsNotCounted(t *testing.T) {
 		require.Contains(t, text, "| `--profile smoke` | 4 | 0 | 0 |")
 		require.Len(t, n.files(), 1)
 	}
+	code, _, errs := call(t, "merge", filepath.Join(n.out, "canary.json"))
+	require.Equal(t, exitCodeUnwrapped, code)
+	require.Contains(t, errs, "there is no report of a shard")
 }
 
 func TestSummary_LinksTheTimelineAndQuotesMessagesVerbatim(t *testing.T) {
-	s := &sweepResults{Groups: groupFailures([]outcome{{Run: "ci:1", Check: "agreement", Text: "``` <b> | x",
+	s := &sweepResults{Profile: "ci", Groups: groupFailures([]outcome{{Run: "ci:1", Check: "agreement", Text: "``` <b> | x",
 		Page: "out/a b/page.html"}})}
 	text := markdownOf(s, &reportFiles{markdown: "out/summary.md"})
 	require.Contains(t, text, "\n    ``` <b> | x\n")
@@ -246,9 +250,31 @@ func TestGuideShowsTheWorkflowOfTheRepository(t *testing.T) {
 }
 
 func TestHistory_AnotherFailureOfTheSameCheckIsAnotherGroup(t *testing.T) {
-	saved := &savedFailure{Check: "agreement", Pattern: "n# forgot a value", schedule: "seed 1\nfailure n0 chose 2 values\n"}
-	for text, want := range map[string]bool{"n1 forgot a value": true, "n2 chose 3 values": true, "n1 lied": false} {
+	saved := &savedFailure{Check: "agreement", Pattern: "n# forgot a value"}
+	for text, want := range map[string]bool{"n1 forgot a value": true, "n1 lied": false} {
 		require.Equal(t, want, saved.matches(&cluster.Failure{Check: "agreement", Text: text}), text)
 		require.False(t, saved.matches(&cluster.Failure{Check: "liveness", Text: text}))
 	}
+}
+
+func TestHistory_SetsAsideWhatIsNoPlainFileWithoutFollowingIt(t *testing.T) {
+	n := newNights(t)
+	foreign := filepath.Join(t.TempDir(), "precious")
+	require.NoError(t, os.WriteFile(foreign, nil, 0o644))
+	require.NoError(t, os.Symlink(filepath.Dir(foreign), filepath.Join(n.history, commitsDir)))
+	require.NoError(t, os.Mkdir(filepath.Join(n.history, failuresDir), 0o755))
+	require.NoError(t, syscall.Mkfifo(filepath.Join(n.history, failuresDir, "pipe"), 0o644))
+	n.expect("fail:0", exitCodeUnwrapped, "the result is incomplete")
+	n.expect("fail:0", 0, "no failures")
+	left, err := filepath.Glob(filepath.Join(filepath.Dir(foreign), "*"))
+	require.NoError(t, err)
+	require.Equal(t, []string{foreign}, left)
+}
+
+func TestHistory_AHalfWrittenEntryIsNoSchedule(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "half.schedule")
+	require.NoError(t, os.WriteFile(file, []byte(entryPrefix+"{}\nseed 1\n"), 0o644))
+	code, _, errs := call(t, "replay", file)
+	require.Equal(t, exitUsage, code)
+	require.Contains(t, errs, "checksum")
 }

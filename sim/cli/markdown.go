@@ -26,6 +26,10 @@ type markdown struct {
 func markdownOf(s *sweepResults, files *reportFiles) string {
 	m := &markdown{s: s, files: files}
 	m.line("## Simulation: %s\n", m.verdict())
+	if s.Profile == "" { // no report is usable
+		m.errors()
+		return m.String()
+	}
 	m.line("Commit `%s`, `%s`: %s and %s in %s of CPU time.\n", s.Commit, s.runFlags(), counted(s.Seeds, "seed"),
 		counted(s.Focused, "focused run"), cpuDuration(s.CPUSeconds))
 	if s.History != nil && s.History.Entries == 0 && len(s.History.Commits) <= 1 {
@@ -112,6 +116,10 @@ func (m *markdown) group(g *failureGroup) {
 	}
 	if check.Named(g.Check).Internal() {
 		commands = append(commands, hint{harmSearch(m.s.Inject), "search for harm that a client can observe"})
+	}
+	if g.File != "" && m.s.History.Saved {
+		commands = append(commands, hint{program + " shrink " + g.File + ` --test NAME --cause "TEXT"`,
+			"turn it into a regression test"})
 	}
 	var lines strings.Builder
 	for _, c := range commands {

@@ -59,6 +59,9 @@ coverage too low or the canary not found, 14 only expectations about performance
 			if err := set.checkOutputs(files); err != nil {
 				return err
 			}
+			if err := files.open(); err != nil { // fail before the history is changed
+				return err
+			}
 			set.dropOtherSweeps()
 			set.checkShards()
 			if err := set.checkCommit(wantCommit); err != nil {

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 )
 
 // maxListed is the maximum number of runs or shards that one line of output lists.
@@ -23,6 +25,7 @@ type failureGroup struct {
 	// Status is statusNew or statusStillFailing, and First is the first occurrence. Both need a history.
 	Status   string    `json:"status,omitempty"`
 	First    *sighting `json:"first_seen,omitempty"`
+	File     string    `json:"file,omitempty"`  // path of the entry in the history, once it has a schedule
 	Count    int       `json:"count"`           // number of Runs
 	Runs     []string  `json:"runs"`            // IDs of the fresh runs, starting with the smallest reproduction
 	Replayed bool      `json:"saved_run_fails"` // the replay of a saved failure belongs to the group
@@ -171,4 +174,8 @@ func printable(text string) string {
 		}
 		return r
 	}, text)
+}
+
+func inSameGroup(a, b *cluster.Failure) bool {
+	return a.Check == b.Check && messagePattern(a.Text) == messagePattern(b.Text)
 }

@@ -186,20 +186,24 @@ func (s *reportSet) checkShards() {
 		s.checkFinished(r)
 	}
 	s.reports = kept
+	if len(kept) == 0 && len(s.errors) == 0 {
+		s.fail("add the reports that fuzz --json has written", "there is no report of a shard")
+	}
 	if missing := s.missingShards(); missing != nil {
-		s.fail("add the missing reports, or run each missing shard I: "+kept[0].rerun("I", "FILE"),
+		s.fail("add the missing reports, or run each missing shard I, with the --history, --keep-going and --out of the "+
+			"others: "+kept[0].rerun("I", "FILE"),
 			"no usable report for %d of %d shards: %s", kept[0].shards-uint64(len(kept)), kept[0].shards, strings.Join(missing, ", "))
 	}
 }
 
 func (s *reportSet) checkFinished(r *shardReport) {
-	next := "run the shard again: " + r.rerun(fmt.Sprint(r.index), r.path)
+	next := "run the shard again, with its --history, --keep-going and --out: " + r.rerun(fmt.Sprint(r.index), r.path)
 	switch {
 	case r.Interrupted:
 		s.fail(next, "the shard in %s was interrupted after %d seeds", r.path, r.Seeds)
 	case r.Error != "":
 		s.fail(next, "the shard in %s stopped after %d seeds: %s", r.path, r.Seeds, r.Error)
-	case r.Seeds == 0 && len(r.Failures) == 0:
+	case r.Seeds+r.Focused == 0 && len(r.Failures) == 0:
 		s.fail("run all shards again with a longer --for", "the shard in %s ran no seeds", r.path)
 	}
 }

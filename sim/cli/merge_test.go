@@ -150,12 +150,15 @@ func TestMergeRejectsPartialAndStaleResults(t *testing.T) {
 		"first differs":   {func(s *testSweep) { s.shards[0].Profile = "ci" }, "soak-0/fuzz.json belongs to another sweep"},
 		"interrupted":     {func(s *testSweep) { s.shards[1].Interrupted = true }, "was interrupted after 10 seeds"},
 		"fuzzer error":    {func(s *testSweep) { s.shards[1].Error = "no worker" }, "stopped after 10 seeds: no worker"},
-		"no seeds":        {func(s *testSweep) { s.shards[1].Seeds = 0 }, "ran no seeds"},
-		"invalid shard":   {func(s *testSweep) { s.shards[1].Shard = "3/3" }, `invalid shard "3/3"`},
-		"other version":   {func(s *testSweep) { s.shards[1].Version = 0 }, "it has version 0"},
-		"empty file":      {func(s *testSweep) { s.replaceFile("") }, "soak-1/fuzz.json is empty"},
-		"truncated file":  {func(s *testSweep) { s.replaceFile(`{"command":"fuzz","se`) }, "not a valid report: unexpected end"},
-		"other JSON":      {func(s *testSweep) { s.replaceFile("{}") }, `not a valid report: its field "command"`},
+		"no seeds": {func(s *testSweep) {
+			s.shards[1].Seeds = 0
+			s.shards[1].Focused = 0
+		}, "ran no seeds"},
+		"invalid shard":  {func(s *testSweep) { s.shards[1].Shard = "3/3" }, `invalid shard "3/3"`},
+		"other version":  {func(s *testSweep) { s.shards[1].Version = 0 }, "it has version 0"},
+		"empty file":     {func(s *testSweep) { s.replaceFile("") }, "soak-1/fuzz.json is empty"},
+		"truncated file": {func(s *testSweep) { s.replaceFile(`{"command":"fuzz","se`) }, "not a valid report: unexpected end"},
+		"other JSON":     {func(s *testSweep) { s.replaceFile("{}") }, `not a valid report: its field "command"`},
 		"earlier commit": {func(s *testSweep) {
 			for _, shard := range s.shards {
 				shard.Commit = "0123456789ab"

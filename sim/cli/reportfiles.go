@@ -29,6 +29,9 @@ func (f *reportFiles) flags(flags *pflag.FlagSet) {
 // open verifies that the report files are writable, and leaves them empty. Otherwise a process that
 // is killed would leave the report of an earlier run behind, which could be taken for its result.
 func (f *reportFiles) open() error {
+	if f.link != "" && f.markdown == "" {
+		return usagef("--link applies only to the summary: add --summary FILE")
+	}
 	for _, name := range f.paths() {
 		if name == "" {
 			continue

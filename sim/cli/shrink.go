@@ -23,6 +23,7 @@ func shrinkCommand() *cobra.Command {
 	var budget replay.Budget
 	var span time.Duration
 	var file, test, cause string
+	var sameGroup bool
 	cmd := &cobra.Command{
 		Use:   "shrink " + runArg,
 		Short: "Reduce a failing run to a short schedule",
@@ -49,7 +50,10 @@ That also works for a schedule file whose bug has been fixed in the meantime.`,
 				deadline := time.Now().Add(span)
 				budget.Stop = func() bool { return time.Now().After(deadline) }
 			}
-			if test != "" {
+			if sameGroup || cmd.Flags().Changed("test") {
+				budget.Keeps = inSameGroup
+			}
+			if cmd.Flags().Changed("test") {
 				return saveTest(cmd, rec, budget, test, cause)
 			}
 			budget.Progress = shrinkProgress(cmd, file)
@@ -69,10 +73,11 @@ That also works for a schedule file whose bug has been fixed in the meantime.`,
 	cmd.Flags().DurationVar(&span, "for", 0, "time limit (0 means no limit)")
 	cmd.Flags().IntVar(&budget.Runs, "runs", 0, "maximum number of runs (0 means no limit)")
 	cmd.Flags().BoolVar(&budget.AnyCheck, "any-check", false, "accept smaller runs that fail a different check")
+	cmd.Flags().BoolVar(&sameGroup, "same-message", false, "accept only smaller runs that fail with the same kind of message")
 	cmd.Flags().StringVar(&file, "out", "", "write the schedule to this file, and update it during the search")
 	cmd.Flags().StringVar(&cause, "cause", "", "root cause to record in the header of the schedule")
 	cmd.Flags().StringVar(&test, "test", "", "save the schedule as the regression test with this name (requires --cause)")
-	cmd.MarkFlagsMutuallyExclusive("test", "out")
+
 	return cmd
 }
 
@@ -121,8 +126,10 @@ func saveTest(cmd *cobra.Command, rec replay.Recording, budget replay.Budget, na
 	_, dirErr := os.Stat(testDir)
 	_, fileErr := os.Stat(file)
 	switch {
+	case cmd.Flags().Changed("out"):
+		return usagef("--test chooses the file itself: remove --out")
 	case !testName.MatchString(name):
-		return usagef("invalid --test %s: expected lower-case words joined by hyphens, such as lost-promise", name)
+		return usagef("invalid --test %q: expected lower-case words joined by hyphens, such as lost-promise", name)
 	case cause == "":
 		return usagef(`a regression test states the cause of its failure: add --cause "TEXT"`)
 	case dirErr != nil:

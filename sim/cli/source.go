@@ -85,6 +85,11 @@ func (s *source) load(cmd *cobra.Command, args []string) (err error) {
 	} else if err != nil {
 		return err
 	}
+	if strings.HasPrefix(string(text), entryPrefix) {
+		if _, _, err := parseEntry(string(text)); err != nil {
+			return usagef("%s: %v\n  next: use an intact copy. If you have edited the file, delete its first line", path, err)
+		}
+	}
 	s.file = path
 	if s.rec, err = replay.ParseRecording(s.file, string(text)); err != nil {
 		return usagef("%v", err)

@@ -18,7 +18,9 @@ type Budget struct {
 	Runs   int    // maximum number of runs, or 0 for no limit
 	Events uint64 // approximate maximum of events over all runs, or 0 for no limit
 	// Stop, if not nil, is called before each run. The search ends if it returns true.
-	Stop     func() bool
+	Stop func() bool
+	// Keeps, if not nil, reports whether a candidate's failure is close enough to the original one.
+	Keeps    func(original, candidate *cluster.Failure) bool
 	AnyCheck bool          // accept candidates that fail any check, not just the original one
 	Progress func(*Shrunk) // if not nil, called with each new smallest run
 }
@@ -216,6 +218,9 @@ func (s *shrinker) tryBy(d choice.Decider, o config.Options, decisions []choice.
 	r := s.run(&Recording{Script: s.current.Script, Seed: s.current.Seed, Options: o, Decisions: decisions}, d, limit, s.target.Check == "linearizable" || s.budget.AnyCheck)
 	s.events += r.Stats.Events
 	if r.Failure == nil || !s.budget.AnyCheck && !sameFailure(r.Failure, &s.target) {
+		return false
+	}
+	if s.budget.Keeps != nil && !s.budget.Keeps(&s.target, r.Failure) {
 		return false
 	}
 	s.adopt(&r)
