@@ -72,7 +72,9 @@ func TestProxiesGiveTheSameResultsAsInFrontOfEtcd(t *testing.T) {
 			theirs := p.startProxy(t, variant.program, config, p.addresses[0])
 			ours := p.startProxy(t, variant.program, config, p.addresses[1])
 			for i, mode := range []string{"TCP", "HTTP"} {
-				require.Equal(t, p.session(t, theirs[i]), p.session(t, ours[i]), mode)
+				// etcd gets no large value, because HAProxy has stalled on one in front of etcd on a busy machine.
+				want := p.session(t, theirs[i], 2)
+				require.Equal(t, want, p.session(t, ours[i], 1<<20), mode)
 			}
 		})
 	}
@@ -125,8 +127,9 @@ func (p tlsPair) startProxy(t *testing.T, program, config, member string) []stri
 	return addresses
 }
 
-// session uses gRPC, and JSON over both versions of HTTP, while a gRPC watch is open. It returns the results.
-func (p tlsPair) session(t *testing.T, address string) (results []any) {
+// session uses gRPC, and JSON over both versions of HTTP, while a gRPC watch is open. It returns the results, which
+// do not depend on the size of the largest value.
+func (p tlsPair) session(t *testing.T, address string, largest int) (results []any) {
 	g := p.gateway(t, address)
 	g.send(t, httpRequest{path: "/v3/auth/authenticate", body: loginRequest})
 	ctx, cancel := context.WithTimeout(metadata.AppendToOutgoingContext(t.Context(), "token", g.token), harness.Timeout)
@@ -147,7 +150,7 @@ func (p tlsPair) session(t *testing.T, address string) (results []any) {
 		results = append(results, g.jsonSession(t)...)
 	}
 	for _, options := range [][]grpc.CallOption{nil, {grpc.UseCompressor(gzip.Name)}} {
-		for _, size := range []int{1, 1 << 20} {
+		for _, size := range []int{1, largest} {
 			value := []byte(strings.Repeat("v", size))
 			_, err := pb.NewKVClient(conn).Put(ctx, &pb.PutRequest{Key: []byte("/g"), Value: value}, options...)
 			require.NoError(t, err)
