@@ -84,13 +84,14 @@ type violation struct {
 
 // explain returns the message for a step that violates a rule. did describes the step.
 //
-// If the quorum is too small, the message begins with the reason why a voter does not count, because that is the
-// mistake in the code.
+// If the quorum is too small, the message begins with the reason why a voter does not count, because that names the
+// node and the value.
 func (r *Run) explain(at core.Seat, did string, v *violation) string {
 	reason := v.rule.Citation() + describeValues(&v.values)
 	if v.excluded != nil {
 		reason = v.excluded.rule.Citation() + describeValues(&v.excluded.values) +
-			"\nThe voters that satisfy this rule are no quorum" + describeValues(&proved.Explanation{Unmet: v.values.Unmet})
+			"\nCounting only the other voters violates " + v.rule.Citation() +
+			describeValues(&proved.Explanation{Unmet: v.values.Unmet})
 	}
 	return fmt.Sprintf("n%d %s, which violates %s\nIn the spec, n%d is %s.\n%s",
 		at, did, reason, at, r.describeNode(r.seats[at].node), v.rule.ActionDoc())
