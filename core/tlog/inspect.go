@@ -56,13 +56,13 @@ func RefuseOldCluster(d disk.Disk, dir string) error {
 	return nil
 }
 
-// ClusterID returns the cluster to which the log in dir belongs, or "" if there is no readable ID file.
-func ClusterID(d disk.Disk, dir string) string {
+// Owner returns the cluster and the node to which the log in dir belongs, or "" if there is no readable ID file.
+func Owner(d disk.Disk, dir string) (cluster, node string) {
 	id, _, err := readID(d, dir)
 	if err != nil {
-		return ""
+		return "", ""
 	}
-	return id.cluster
+	return id.cluster, id.node
 }
 
 // Exists reports whether dir contains an ID file or any segment file.

@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/url"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -92,7 +93,7 @@ func (a Address) ClientURLs(encrypted bool) []string {
 // EtcdHosts returns the hosts in ClientURLs.
 func (a Address) EtcdHosts() (all []string) {
 	for _, text := range a.ClientURLs(false) {
-		if u, err := url.Parse(text); err == nil {
+		if u, err := url.Parse(text); err == nil && !socketURL.MatchString(text) {
 			all = append(all, u.Hostname())
 		}
 	}
@@ -102,6 +103,9 @@ func (a Address) EtcdHosts() (all []string) {
 // CheckURLs returns an error unless each URL has the form http[s]://HOST[:PORT] without a wildcard.
 func CheckURLs(urls []string) error {
 	for _, text := range urls {
+		if socketURL.MatchString(text) {
+			continue
+		}
 		u, err := url.Parse(text)
 		if err != nil || !slices.Contains([]string{"http://" + u.Host, "https://" + u.Host}, strings.TrimSuffix(text, "/")) {
 			return fmt.Errorf("%q is neither http://HOST:PORT nor https://HOST:PORT", text)
@@ -112,4 +116,16 @@ func CheckURLs(urls []string) error {
 		}
 	}
 	return nil
+}
+
+// SocketPrefix begins a listening address that is the path of a Unix socket.
+const SocketPrefix = "unix://"
+
+// socketURL matches the URL of a Unix socket. The encoding of an Address permits no space or comma in it.
+var socketURL = regexp.MustCompile(`^unixs?://[[:graph:]]+$`)
+
+// LocalOnly reports whether only this machine can connect to a listening address.
+func LocalOnly(listen string) bool {
+	host, _, _ := net.SplitHostPort(listen) // on error, the host is empty
+	return strings.HasPrefix(listen, SocketPrefix) || host == "localhost" || net.ParseIP(host).IsLoopback()
 }

@@ -23,12 +23,11 @@ type Bundle struct {
 // Identity is the identity established by a certificate. The zero value represents an
 // unauthenticated client.
 type Identity struct {
-	Name     string // empty if there is no certificate or it has no name
-	Verified bool   // true if the certificate is valid and signed by a trusted CA
-	Node     bool   // true if the certificate belongs to a node rather than a user
-	// Key is the certificate's public key, and Issuers holds the issuer's name for each certificate of the
-	// verified chain. Both are in DER encoding.
-	Key     []byte
+	Name     string            // empty if there is no certificate or it has no name
+	Verified bool              // true if the certificate is valid and signed by a trusted CA
+	Node     bool              // true if the certificate belongs to a node rather than a user
+	Leaf     *x509.Certificate // nil unless Verified
+	// Issuers holds the issuer's name for each certificate of the verified chain, in DER encoding.
 	Issuers [][]byte
 	Digest  string // see Digest
 }
@@ -111,8 +110,7 @@ func (b *Bundle) Identify(chain []*x509.Certificate) (Identity, error) {
 		return Identity{}, err
 	}
 	_, err = b.verify(chain, x509.ExtKeyUsageServerAuth)
-	id := Identity{Name: Name(chain[0]), Verified: true, Node: err == nil, Key: chain[0].RawSubjectPublicKeyInfo,
-		Digest: Digest(chain[0])}
+	id := Identity{Name: Name(chain[0]), Verified: true, Node: err == nil, Leaf: chain[0], Digest: Digest(chain[0])}
 	for _, c := range verified {
 		id.Issuers = append(id.Issuers, c.RawIssuer)
 	}

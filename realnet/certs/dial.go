@@ -62,6 +62,9 @@ type Dialer struct {
 	Optional bool
 	// Connect opens the TCP connection. If it is nil, net.Dialer.DialContext is used.
 	Connect func(ctx context.Context, network, address string) (net.Conn, error)
+
+	// verifyPeer, if not nil, replaces the verification of TLS in Dial.
+	verifyPeer func(chain []*x509.Certificate, node, host string) error
 }
 
 // Dial connects to the named node at address. It returns an *Error if TLS is misconfigured.
@@ -69,7 +72,15 @@ type Dialer struct {
 // In TLS 1.3, the node verifies the client's certificate after Dial has returned. Callers should
 // therefore pass any error from the first read to Explain.
 func (d Dialer) Dial(ctx context.Context, node, address string) (net.Conn, error) {
-	return d.dial(ctx, address, func() *tls.Config { return configFor(d.TLS, node) })
+	return d.dial(ctx, address, func() *tls.Config {
+		if d.verifyPeer == nil {
+			return configFor(d.TLS, node)
+		}
+		host, _, _ := net.SplitHostPort(address) // the connection to address has succeeded
+		c := configFor(d.TLS, host)
+		c.VerifyConnection = func(s tls.ConnectionState) error { return d.verifyPeer(s.PeerCertificates, node, host) }
+		return c
+	})
 }
 
 // DialUnnamed is like Dial, but accepts any node, for a caller that knows only an address. If the TLS

@@ -8,13 +8,14 @@
 //
 // A certificate has a single name, which is its common name or else its first DNS name. It
 // identifies a node if it is valid for server authentication (it has the extended key usage
-// serverAuth, or no such extension), and a user otherwise. Network addresses are never used for
-// authentication.
+// serverAuth, or no such extension), and a user otherwise. Network addresses are used for
+// authentication only under a [PeerRule].
 //
 // # Reading order
 //
 //	bundle.go, files.go  a loaded set of certificates, and reloading it
 //	dial.go              the client side of a connection
+//	peers.go             etcd's rule for the certificates of peers
 //	protocol.go          TLS versions and cipher suites
 //	explain.go           translating crypto/tls errors into messages for operators
 package certs

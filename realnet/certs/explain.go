@@ -22,6 +22,9 @@ const (
 	UnknownCA
 	WeakSignature
 	WrongName
+	// WrongAddress and NotAllowed mean that the certificate of a peer violates the PeerRule.
+	WrongAddress
+	NotAllowed
 	NotANode
 	NoCertificate
 	PeerUsesPlaintext
@@ -40,9 +43,13 @@ const useSameCA = "use the same tls_ca_cert on both sides, with certificates sig
 
 // reasonTexts holds the description and the suggested remedy for each Reason.
 var reasonTexts = [...]struct{ what, next string }{
-	Expired:           {"the certificate has expired or is not valid yet", "arakoon tls renew and install the new bundles, or correct the clock"},
-	UnknownCA:         {"the certificate is signed by an untrusted CA", useSameCA},
-	WeakSignature:     {"the certificate is signed with SHA-1 or MD5, which can be forged", "reissue it with SHA-256"},
+	Expired:       {"the certificate has expired or is not valid yet", "arakoon tls renew and install the new bundles, or correct the clock"},
+	UnknownCA:     {"the certificate is signed by an untrusted CA", useSameCA},
+	WeakSignature: {"the certificate is signed with SHA-1 or MD5, which can be forged", "reissue it with SHA-256"},
+	WrongAddress: {"the peer's certificate is not valid for its address", "add that address to the certificate. " +
+		"If a proxy or NAT changes the address of a caller, pass --peer-skip-client-san-verification"},
+	NotAllowed: {"the peer's certificate is not allowed",
+		"compare it with --peer-cert-allowed-cn and --peer-cert-allowed-hostname"},
 	WrongName:         {"the certificate has the wrong name", "check the node's address and its tls_cert, or create a certificate with arakoon tls issue NODE"},
 	NotANode:          {"the certificate has the wrong key usage: a node certificate must allow serverAuth and clientAuth", "arakoon tls issue NODE"},
 	NoCertificate:     {"the remote side presented no certificate", "create one with arakoon tls issue NAME"},

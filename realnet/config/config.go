@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/openvstorage/arakoon-go/realnet/address"
-	"github.com/openvstorage/arakoon-go/realnet/certs"
 )
 
 // Config holds the settings from a configuration file that this server honours. Paths are stored as
@@ -48,7 +47,6 @@ type Node struct {
 	LogLevels       map[string]slog.Level // per-component overrides of LogLevel
 	CrashLogs       []string              // crash log paths without the .debug.TIME suffix, at least one
 	TLSCert, TLSKey string                // empty if the node does not use TLS
-	ServiceTLS      certs.Paths           // see server.TLS.ServicePaths; set only by etcd's flags
 	Learner         bool
 	Witness         bool
 	Datacentre      string

@@ -9,6 +9,20 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 )
 
+// EtcdTLS holds the TLS settings that only etcd's flags can express.
+type EtcdTLS struct {
+	// ServicePaths, if it has a certificate, is used on all ports except the messaging port. These ports
+	// then follow etcd's rules: the certificate need not name the node, and ValidateService refuses a client
+	// without a certificate even if the client has a password.
+	ServicePaths certs.Paths
+	// Plaintext lists the addresses in Listen.Etcd and Listen.Metrics that use no TLS in spite of ServicePaths.
+	Plaintext []string
+	// PeerRule, if not nil, replaces the rule that the certificate of a peer must name that peer.
+	PeerRule *certs.PeerRule
+	// PeerClientPaths, if it has a certificate, is used for outgoing connections to peers.
+	PeerClientPaths certs.Paths
+}
+
 // TLS holds the TLS options from the [global] section. Each node's own certificate is configured in
 // Node. The zero value disables TLS.
 type TLS struct {
@@ -31,8 +45,8 @@ type TLS struct {
 	// Hosts makes a client accept any certificate for one of these hosts, instead of verifying the name of the
 	// node. It is set by endpoints that are https URLs.
 	Hosts []string
-	// Metrics makes the metrics listeners use TLS like the etcd port. Only etcd's flags set it.
-	Metrics bool
+
+	EtcdTLS
 }
 
 // tls reads the TLS options. It rejects a configuration that would provide less security than its
@@ -164,7 +178,7 @@ func (l *loader) warnPlaintext(cfg *Config, global *Section) {
 // CheckCertificate returns an error if the configuration enables TLS but specifies no certificate
 // for the node n.
 func (c *Config) CheckCertificate(n *Node) error {
-	if n.TLSCert != "" || n.ServiceTLS.Cert != "" || !c.TLS.Service && !c.TLS.Admin && !c.nodesHaveCertificates() {
+	if n.TLSCert != "" || c.TLS.ServicePaths.Cert != "" || !c.TLS.Service && !c.TLS.Admin && !c.nodesHaveCertificates() {
 		return nil
 	}
 	return &Error{File: c.File, Line: n.Line, Code: ExitConfig, Cause: fmt.Sprintf("the cluster uses TLS, but [%s] has no tls_cert and tls_key", n.Name),

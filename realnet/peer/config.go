@@ -20,9 +20,10 @@ type Config struct {
 	Name        string // name of this node, which must be listed in Nodes
 	Nodes       Nodes  // ordered by peer index
 	LeasePeriod time.Duration
-	Dialer      certs.Dialer // used for outgoing connections only
-	Seed        uint64       // seeds the jitter of reconnection attempts
-	Limits      guard.Limits // resource limits, with defaults already filled in
+	Dialer      certs.Dialer    // used for outgoing connections only
+	Rule        *certs.PeerRule // applies to incoming connections. If it is nil, a certificate must name its node.
+	Seed        uint64          // seeds the jitter of reconnection attempts
+	Limits      guard.Limits    // resource limits, with defaults already filled in
 	Log         *slog.Logger
 }
 

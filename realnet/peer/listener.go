@@ -123,9 +123,19 @@ func TLSRefusal() []byte { return handshake.AppendWelcome(nil, 0, reasonTLS) }
 // checkCertificate rejects an encrypted connection unless its certificate belongs to the node named
 // from. Without this check, any user or node with a valid certificate could forge messages from
 // every node.
-func checkCertificate(conn net.Conn, from string) *rejection {
+func (t *Transport) checkCertificate(conn net.Conn, from string) *rejection {
 	c := tlslistener.Describe(conn)
-	if e, wrong := errors.AsType[*certs.Error](c.Identity.CheckNode(from)); wrong && c.Encrypted {
+	var err error
+	switch rule := t.cfg.Rule; {
+	case !c.Encrypted || rule != nil && rule.Unverified:
+	case rule == nil:
+		err = c.Identity.CheckNode(from)
+	default:
+		ctx, cancel := context.WithTimeout(t.ctx, handshakeTimeout)
+		defer cancel()
+		err = rule.CheckCaller(ctx, c.Identity.Leaf, from, conn.RemoteAddr())
+	}
+	if e, wrong := errors.AsType[*certs.Error](err); wrong {
 		return &rejection{"refused a peer: " + guard.Cause(e.Reason.String()), e.Detail + ". Next: " + e.Reason.Next()}
 	}
 	return nil
@@ -145,7 +155,7 @@ func (t *Transport) acceptHandshake(in *incoming) *rejection {
 	if err != nil {
 		return t.rejectForeign(in.conn, first, err)
 	}
-	if why := checkCertificate(in.conn, h.From); why != nil {
+	if why := t.checkCertificate(in.conn, h.From); why != nil {
 		return t.writeHandshake(in, handshake.AppendWelcome(nil, 0, reasonCertificate), why)
 	}
 	in.peer = t.Peer(h.From)

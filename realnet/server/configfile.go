@@ -16,11 +16,11 @@ func ConfigOf(file *config.Config, n *config.Node) (Config, error) {
 		Settings: file.Settings, NodeSettings: n.NodeSettings,
 	}
 	config.SetDefaults(&c.Settings, &c.NodeSettings)
-	if t := &file.TLS; n.TLSCert != "" || n.ServiceTLS.Cert != "" {
+	if t := &file.TLS; n.TLSCert != "" || t.ServicePaths.Cert != "" {
 		c.TLS = TLS{
 			Paths: certs.Paths{CA: t.CA, Cert: n.TLSCert, Key: n.TLSKey}, Protocol: t.Protocol, Optional: t.Optional,
 			Service: t.Service, ValidateService: t.ValidateService, Admin: t.Admin, ValidateAdmin: t.ValidateAdmin,
-			ServicePaths: n.ServiceTLS, Metrics: t.Metrics,
+			EtcdTLS: t.EtcdTLS,
 		}
 	}
 	for _, d := range []struct {

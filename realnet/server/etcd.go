@@ -39,7 +39,7 @@ func (s *Server) startEtcd(ls *listeners, audit *guard.Audit) {
 	}
 	s.etcd = c.Etcd(backend.Config{
 		ClusterID: c.ClusterID, Name: c.Name, Settings: c.Settings, NodeSettings: c.NodeSettings,
-		NeedsIdentity: c.TLS.Service && c.TLS.ValidateService && !c.TLS.Optional,
+		NeedsIdentity: c.TLS.Service && c.TLS.checksRequests(),
 		Slots:         s.slots, Gate: s.gate, Watchers: s.watchers, Limits: c.Limits, Log: c.Log,
 		Tokens: c.tokens, Admin: s.admin, Audit: audit, Native: shared, DivertAdmin: divert,
 	}, s, listeners)

@@ -3,7 +3,9 @@ package server
 import (
 	"fmt"
 	"net"
+	"strings"
 
+	"github.com/openvstorage/arakoon-go/realnet/address"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/sys"
 	"github.com/openvstorage/arakoon-go/realnet/server/internal/epoll"
@@ -57,11 +59,14 @@ func (s *Server) listen() (*listeners, error) {
 	return ls, nil
 }
 
-func (s *Server) listenOn(address, what string) (net.Listener, error) {
+func (s *Server) listenOn(addr, what string) (net.Listener, error) {
 	if listen := s.cfg.Environment.Listen; listen != nil {
-		return listen(address)
+		return listen(addr)
 	}
-	return sys.ListenOn(address, what, s.cfg.Log, sys.PortWait)
+	if path, isSocket := strings.CutPrefix(addr, address.SocketPrefix); isSocket {
+		return sys.ListenOnSocket(path)
+	}
+	return sys.ListenOn(addr, what, s.cfg.Log, sys.PortWait)
 }
 
 // pace gives the connections of all ports a guard.Pacer.

@@ -22,7 +22,8 @@ func (s *Server) startPeers(listeners []net.Listener) {
 	c := &s.cfg
 	cfg := &peer.Config{
 		ClusterID: c.ClusterID, Name: c.Name, Nodes: c.Nodes, LeasePeriod: c.LeasePeriod,
-		Dialer: s.protection.peerDialer(), Seed: c.Environment.newSeed(), Limits: c.Limits, Log: c.logOf(LogPeers),
+		Dialer: s.protection.peerDialer(), Rule: c.TLS.PeerRule,
+		Seed: c.Environment.newSeed(), Limits: c.Limits, Log: c.logOf(LogPeers),
 	}
 	st := s.replica.Status(s.Clock())
 	n := &network{server: s, directory: peer.Directory{Seats: s.replica.Peers()}}

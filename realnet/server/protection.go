@@ -5,15 +5,18 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/address"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/tlslistener"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
@@ -37,16 +40,17 @@ type TLS struct {
 	// if a TLS connection to a peer fails.
 	Optional bool
 
-	// ServicePaths, if it has a certificate, replaces Paths on all ports except the messaging port. These ports
-	// then follow etcd's rules: the certificate need not name the node, and ValidateService refuses a client
-	// without a certificate even if the client has a password.
-	ServicePaths certs.Paths
-	// Metrics makes the metrics listeners use TLS like the etcd port.
-	Metrics bool
+	config.EtcdTLS
 }
 
 // separate reports whether clients and peers see different certificates.
 func (t *TLS) separate() bool { return t.ServicePaths.Cert != "" }
+
+// checksRequests reports whether the etcd port must refuse the requests of a caller without an identity. With
+// etcd's flags, the handshake requires a certificate instead, and a URL without TLS requires none.
+func (t *TLS) checksRequests() bool { return t.ValidateService && !t.Optional && !t.separate() }
+
+func (t *TLS) unverifiedPeers() bool { return t.PeerRule != nil && t.PeerRule.Unverified }
 
 func (t *TLS) hasCertificate() bool { return t.Paths.Cert != "" || t.separate() }
 
@@ -67,6 +71,7 @@ func (c *Config) tlsPorts() int {
 type protection struct {
 	cfg     *Config
 	files   *certs.Files // of the messaging port, or nil if that port uses plaintext
+	dialing *certs.Files // for connections to peers, or nil if they use plaintext
 	service *certs.Files // of the other ports, or nil if TLS is disabled
 	ports   map[string]*tlslistener.Port
 
@@ -90,8 +95,12 @@ func openProtection(cfg *Config) (*protection, error) {
 	}
 	var err error
 	if cfg.TLS.Paths.Cert != "" {
-		p.files, err = certs.Open(cfg.TLS.Paths, cfg.Name)
+		p.files, err = certs.Open(cfg.TLS.Paths, p.requiredName())
+		p.dialing = p.files
 		p.service = p.files
+	}
+	if err == nil && cfg.TLS.PeerClientPaths.Cert != "" {
+		p.dialing, err = certs.Open(cfg.TLS.PeerClientPaths, "")
 	}
 	if err == nil && cfg.TLS.separate() {
 		p.service, err = certs.Open(cfg.TLS.ServicePaths, "")
@@ -103,6 +112,14 @@ func openProtection(cfg *Config) (*protection, error) {
 	return p, nil
 }
 
+// requiredName returns the name that the certificate of this node must have, or "" if any name is valid.
+func (p *protection) requiredName() string {
+	if p.cfg.TLS.PeerRule != nil {
+		return ""
+	}
+	return p.cfg.Name
+}
+
 // wrap replaces the listeners of the TLS-enabled ports with TLS listeners. clients holds the
 // connection slots of the client ports, and policy returns the current users.
 func (p *protection) wrap(ls *listeners, clients *guard.Slots, gate *guard.Gate, policy func() *auth.Policy) {
@@ -111,10 +128,12 @@ func (p *protection) wrap(ls *listeners, clients *guard.Slots, gate *guard.Gate,
 	}
 	t := &p.cfg.TLS
 	cpu := tlslistener.NewCPUSemaphore()
+	listen := &p.cfg.Nodes[p.cfg.self()].Listen
+	addresses := map[string][]string{"etcd": listen.Etcd, "metrics": listen.Metrics}
 	wrap := func(sockets []net.Listener, c tlslistener.Config) {
-		c.Node = p.cfg.Name
+		c.Node = p.requiredName()
 		c.Files = cmp.Or(c.Files, p.service)
-		c.IsNode = p.isNode
+		c.IsNode = func(id certs.Identity) bool { return p.isNode(c.Name, id) }
 		c.CPU = cpu
 		c.Trusts = gate.Knows
 		c.Limits = p.cfg.Limits
@@ -123,18 +142,20 @@ func (p *protection) wrap(ls *listeners, clients *guard.Slots, gate *guard.Gate,
 		c.Optional = t.Optional && !c.AllowPlaintext
 		p.ports[c.Name] = tlslistener.New(c)
 		for i, l := range sockets {
-			sockets[i] = p.ports[c.Name].Listen(l)
+			if own := addresses[c.Name]; i >= len(own) || !slices.Contains(t.Plaintext, own[i]) {
+				sockets[i] = p.ports[c.Name].Listen(l)
+			}
 		}
 	}
 	if p.files != nil {
-		wrap(ls.peer, tlslistener.Config{Name: "messaging", Files: p.files, Protocol: t.Protocol.Modern(), Mutual: true,
-			Refusal: peer.TLSRefusal()})
+		wrap(ls.peer, tlslistener.Config{Name: "messaging", Files: p.files, Protocol: t.Protocol.Modern(),
+			Mutual: !t.unverifiedPeers(), Refusal: peer.TLSRefusal()})
 	}
 	handshakes := guard.NewBorrowingSlots("client, TLS handshakes", 2*p.cfg.Limits.Handshakes, clients, p.cfg.Log)
 	handshakes.Trusts = gate.Knows
 	wrap(ls.admin, tlslistener.Config{Name: "admin", Slots: handshakes, Protocol: t.Protocol.Modern(), Mutual: t.ValidateAdmin,
 		AllowPlaintext: !t.Admin, Refusal: admin.TLSRefusal()})
-	if t.Metrics {
+	if t.separate() && len(ls.metrics) > 0 {
 		wrap(ls.metrics, tlslistener.Config{Name: "metrics", Slots: handshakes, Protocol: t.Protocol.Modern(),
 			Mutual: t.ValidateService, Refusal: admin.TLSRefusal()})
 	}
@@ -149,14 +170,30 @@ func (p *protection) wrap(ls *listeners, clients *guard.Slots, gate *guard.Gate,
 	}
 }
 
-// isNode reports whether a certificate with the given name and both key usages belongs to a node. Arakoon's CA
-// gives both usages only to nodes. The CAs of etcd clusters often give them to clients too, so the name decides.
-func (p *protection) isNode(name string) bool {
-	if !p.cfg.TLS.separate() {
-		return true
+// isNode reports whether a verified certificate identifies a node on the named port. Arakoon's CA gives both key
+// usages only to nodes. The CAs of etcd clusters often give them to clients too, so the name decides. It
+// does so only if the same CAs issue the certificates of peers, because the issuer of client certificates could
+// otherwise create nodes.
+func (p *protection) isNode(port string, id certs.Identity) bool {
+	switch t := &p.cfg.TLS; {
+	case port == "messaging" && t.PeerRule != nil:
+		return true // package peer applies the rule
+	case !t.separate():
+		return id.Node
 	}
 	members := p.members.Load()
-	return p.files != nil && (p.cfg.Nodes.Find(name) != nil || members.Find(name) != nil || members.WasRemoved(name))
+	return id.Node && p.sharesCAs() &&
+		(p.cfg.Nodes.Find(id.Name) != nil || members.Find(id.Name) != nil || members.WasRemoved(id.Name))
+}
+
+// sharesCAs reports whether the certificates of clients and of peers are verified with the same CAs.
+func (p *protection) sharesCAs() bool {
+	if p.files == nil {
+		return false
+	}
+	peers, _ := p.files.Last()
+	clients, _ := p.service.Last()
+	return len(peers.Authorities) > 0 && peers.Pool.Equal(clients.Pool)
 }
 
 // setMembers records a new membership, and closes the connections of the nodes that it has removed.
@@ -184,6 +221,8 @@ func (p *protection) checkRevoked(port string, conn *tlslistener.Conn, policy *a
 	id := &conn.Identity
 	members := p.members.Load()
 	switch {
+	case port == "messaging" && p.cfg.TLS.PeerRule != nil:
+		return nil // the certificate of the peers may have the name of a user, whose removal must not stop the cluster
 	case id.Node && (id.Name == p.cfg.Name || members.Find(id.Name) != nil):
 		// Removing a user with the name of a member must not cut that member off. A removed node still
 		// accepts its own certificate, with which an operator on its machine inspects it.
@@ -213,27 +252,34 @@ func (p *protection) authorities() (names command.Fingerprints) {
 
 // peerDialer returns the dialer for connections to the messaging ports of other nodes.
 func (p *protection) peerDialer() certs.Dialer {
-	d := certs.Dialer{Connect: p.cfg.Environment.Dial}
-	if p.files != nil {
-		d.TLS = p.files.ClientConfig(p.cfg.TLS.Protocol.Modern(), false)
+	var d certs.Dialer
+	if p.dialing != nil {
+		d = p.dialing.PeerDialer(p.cfg.TLS.Protocol.Modern(), p.cfg.TLS.PeerRule)
 		d.Optional = p.cfg.TLS.Optional
 	}
+	d.Connect = p.cfg.Environment.Dial
 	return d
 }
 
 // clientDialer returns the dialer for connections to the client ports of other nodes.
 func (p *protection) clientDialer() certs.Dialer {
-	if !p.cfg.TLS.Service {
-		return certs.Dialer{Connect: p.cfg.Environment.Dial}
+	t := &p.cfg.TLS
+	d := certs.Dialer{Connect: p.cfg.Environment.Dial}
+	if !t.Service {
+		return d
 	}
-	d := p.peerDialer()
-	if p.cfg.TLS.separate() {
-		var hosts []string
-		for _, n := range p.cfg.Nodes {
-			hosts = append(hosts, n.IPs...)
-		}
-		d.TLS = cmp.Or(p.files, p.service).HostConfig(p.cfg.TLS.Protocol.Modern(), hosts)
+	if !t.separate() {
+		return p.peerDialer()
 	}
+	var hosts []string
+	for _, n := range p.cfg.Nodes {
+		hosts = append(hosts, n.IPs...)
+	}
+	files := p.service
+	if p.dialing != nil && (p.sharesCAs() || t.ServicePaths.CA == "") {
+		files = p.dialing
+	}
+	d.TLS = files.HostConfig(t.Protocol.Modern(), hosts)
 	return d
 }
 
@@ -259,7 +305,7 @@ func (p *protection) adminRules() admin.Rules {
 	encrypted := t.Admin && !t.Optional
 	// Without a CA for clients, nobody can have an identity until there are users, whose roles then apply.
 	hasClientCA := !t.separate() || t.ServicePaths.CA != ""
-	return admin.Rules{Encrypted: encrypted, PagesNeedIdentity: encrypted && t.ValidateService,
+	return admin.Rules{Encrypted: encrypted, PagesNeedIdentity: encrypted && t.checksRequests(),
 		AdminNeedsIdentity: (t.Admin || t.Service) && !t.Optional && hasClientCA,
 		KeysNeedIdentity:   t.ValidateService && !t.Optional}
 }
@@ -269,12 +315,18 @@ func (p *protection) adminRules() admin.Rules {
 func (p *protection) inspectFiles() {
 	t := &p.cfg.TLS
 	st := p.inspect(p.service, cmp.Or(t.ServicePaths, t.Paths))
-	if p.files != nil && t.separate() {
-		peer := p.inspect(p.files, t.Paths)
-		st.problems = append(st.problems, peer.problems...)
-		if peer.Expires.Before(st.Expires) {
-			st.Certificate = peer.Certificate
+	add := func(files *certs.Files, paths certs.Paths) {
+		other := p.inspect(files, paths)
+		st.problems = append(st.problems, other.problems...)
+		if other.Expires.Before(st.Expires) {
+			st.Certificate = other.Certificate
 		}
+	}
+	if p.files != p.service && p.files != nil {
+		add(p.files, t.Paths)
+	}
+	if p.dialing != p.files {
+		add(p.dialing, t.PeerClientPaths)
 	}
 	p.certificate.Store(st)
 }
@@ -287,7 +339,7 @@ func (p *protection) inspect(files *certs.Files, paths certs.Paths) *certificate
 		st.Trusts = append(st.Trusts, ca.Subject.CommonName)
 	}
 	st.DaysLeft = certs.DaysLeft(st.Expires)
-	if err := b.Check(p.cfg.Name); err != nil && files == p.files {
+	if err := b.Check(p.requiredName()); err != nil && files == p.dialing && !p.cfg.TLS.unverifiedPeers() {
 		st.problems = append(st.problems, fmt.Sprintf("other nodes and clients will refuse this node's certificate: %v", err))
 	} else if st.DaysLeft <= certs.WarnDays {
 		st.problems = append(st.problems, fmt.Sprintf("the certificate expires in %d days, on %s. Next: arakoon tls renew", st.DaysLeft, st.Expires.Format(time.DateOnly)))
@@ -311,6 +363,8 @@ const (
 	warnPlaintext          = "TLS is disabled: anyone with network access can read all traffic, connect without authentication, and impersonate a node. Next: arakoon tls init, then restart the nodes"
 	warnPlaintextClients   = "clients use plaintext: anyone with access to the client port can read its traffic and connect without authentication. Next: tls_service = true"
 	warnPlaintextPeers     = "peers use plaintext: anyone with access to the peer URLs can read all data and impersonate a node. Next: use https for the peer URLs"
+	warnUnverifiedPeers    = "peers are not authenticated, because they sign their own certificates: anyone with access to the peer URLs can read all data and impersonate a node. Next: replace --peer-auto-tls by certificates of a CA"
+	warnPlaintextURL       = "a client URL uses http: anyone with access to it can read its traffic and connect without a certificate. Next: use https, or a loopback address"
 	warnTLSOptional        = "tls_optional is on: plaintext connections are accepted, even from nodes. Next, once no plaintext connections remain: remove that option"
 	warnPlaintextPasswords = "passwords are accepted without TLS: anyone who can observe the network can read them, and the tokens that replace them. Next: enable TLS, then set new passwords"
 	warnNoUsers            = "the cluster has no users: anyone who connects can read, write and administer it. Next: connect with a client certificate and run arakoon user add NAME, with the name in that certificate"
@@ -325,22 +379,33 @@ func (p *protection) unencrypted() string {
 		return warnPlaintext
 	case p.files == nil:
 		return warnPlaintextPeers
+	case t.unverifiedPeers():
+		return warnUnverifiedPeers
 	case t.Optional:
 		return warnTLSOptional
 	case !t.Service:
 		return warnPlaintextClients
+	case p.hasExposedURL():
+		return warnPlaintextURL
 	}
 	return ""
 }
 
+// hasExposedURL reports whether other machines can reach a client URL that uses no TLS although another one does.
+func (p *protection) hasExposedURL() bool {
+	return slices.ContainsFunc(p.cfg.Nodes[p.cfg.self()].Listen.Etcd, func(a string) bool {
+		return slices.Contains(p.cfg.TLS.Plaintext, a) && !address.LocalOnly(a)
+	})
+}
+
 // exposesPasswords reports whether clients can send a valid password without TLS.
 func (p *protection) exposesPasswords(policy *auth.Policy) bool {
-	return (!p.cfg.TLS.Service || p.cfg.TLS.Optional) && policy.HasPasswords()
+	return (!p.cfg.TLS.Service || p.cfg.TLS.Optional || p.hasExposedURL()) && policy.HasPasswords()
 }
 
 // withoutUsers returns the warning for a cluster that has no users.
 func (p *protection) withoutUsers() string {
-	if t := &p.cfg.TLS; t.ValidateService && !t.Optional {
+	if t := &p.cfg.TLS; t.ValidateService && !t.Optional && len(t.Plaintext) == 0 {
 		return warnNoUsersWithTLS
 	}
 	return warnNoUsers

@@ -216,6 +216,62 @@ func TestEtcdsDirectoryAndPeersAreRefusedAndASnapshotMovesTheData(t *testing.T) 
 	require.Equal(t, "key\nvalue", all[2].etcdctl("get", "key"))
 }
 
+func TestEtcdRefusesOurDirectory(t *testing.T) {
+	for _, walDir := range []string{"", filepath.Join(harness.Dir(t), "wal")} {
+		m := newMembers(t, 1, "http", "http")[0]
+		m.set("WAL_DIR=" + walDir)
+		start(m)
+		m.etcdctl("put", "key", "value")
+		m.process.Kill()
+
+		etcd := *m
+		etcd.binary = etcdcluster.Binary(t)
+		etcd.launch()
+		select {
+		case <-etcd.process.Exited():
+		case <-time.After(timeout):
+		}
+		require.Contains(t, etcd.log(), "not a directory")
+		require.Error(t, etcd.process.Running())
+		start(m)
+		require.Equal(t, "key\nvalue", m.etcdctl("get", "key"))
+	}
+}
+
+func TestOnlyASingleMemberKeepsItsStoredName(t *testing.T) {
+	for _, size := range []int{1, 2} {
+		all := newMembers(t, size, "http", "http")
+		start(all...)
+		m := all[0]
+		m.etcdctl("put", "key", "value")
+		m.process.Kill()
+		m.set("NAME=other", "INITIAL_CLUSTER=other="+m.peers)
+		if size == 1 {
+			start(m)
+			require.Equal(t, "key\nvalue", m.etcdctl("get", "key"))
+			continue
+		}
+		m.launch()
+		<-m.process.Exited()
+		require.Contains(t, m.log(), "T101")
+	}
+}
+
+// The members of the other tests share the address that the command dials by mistake.
+func TestMembersOnDifferentAddressesAreChangedThroughTheirURLs(t *testing.T) {
+	all := newMembers(t, 3, "http", "http")
+	for _, m := range all {
+		for i := range m.env {
+			m.env[i] = strings.ReplaceAll(m.env[i], "127.0.0.1", "127.0.0.2")
+		}
+		m.clients = strings.ReplaceAll(m.clients, "127.0.0.1", "127.0.0.2")
+	}
+	start(all...)
+	all[0].moveMaster("m0")
+	all[2].process.Kill()
+	all[1].arakoon("member", "remove", "m2")
+}
+
 func TestARestoredMemberServesAloneOnRequest(t *testing.T) {
 	all := newMembers(t, 3, "http", "http")
 	start(all...)

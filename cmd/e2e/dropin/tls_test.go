@@ -4,12 +4,16 @@ package dropin
 
 import (
 	"crypto/tls"
+	"errors"
+	"net/http"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/openvstorage/arakoon-go/cmd/e2e/internal/etcdcluster"
 	"github.com/openvstorage/arakoon-go/cmd/e2e/internal/harness"
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/realnet/peer/handshake"
@@ -20,13 +24,21 @@ const bothUsages = "serverAuth,clientAuth"
 // certificate creates NAME.crt and NAME.key with openssl, and returns their path without the extension. If ca is
 // empty, the certificate is that of a new CA.
 func certificate(t *testing.T, ca, name, usages string) string {
+	return certificateFor(t, ca, name, usages, "IP:127.0.0.1")
+}
+
+// certificateFor is like certificate, with the given subject alternative names, which may be empty.
+func certificateFor(t *testing.T, ca, name, usages, addresses string) string {
 	harness.RequireTools(t, "openssl")
 	stem := filepath.Join(t.TempDir(), name)
 	args := []string{"req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "100",
 		"-subj", "/CN=" + name, "-keyout", stem + ".key", "-out", stem + ".crt"}
 	if ca != "" {
 		args = append(args, "-CA", ca+".crt", "-CAkey", ca+".key", "-addext", "extendedKeyUsage="+usages,
-			"-addext", "subjectAltName=IP:127.0.0.1", "-addext", "basicConstraints=CA:FALSE")
+			"-addext", "basicConstraints=CA:FALSE")
+	}
+	if ca != "" && addresses != "" {
+		args = append(args, "-addext", "subjectAltName="+addresses)
 	}
 	_, err := harness.Output("", "openssl", args...)
 	require.NoError(t, err)
@@ -72,16 +84,9 @@ func TestSeparateCertificatesKeepClientsAndNodesApart(t *testing.T) {
 	for _, m := range all {
 		m.setCertificate("", certificate(t, ca, "etcd-server", "serverAuth"))
 		m.setCertificate("PEER_", certificate(t, ca, m.name, bothUsages))
-		m.set("TRUSTED_CA_FILE="+ca+".crt", "PEER_TRUSTED_CA_FILE="+ca+".crt")
+		m.set("TRUSTED_CA_FILE="+ca+".crt", "PEER_TRUSTED_CA_FILE="+ca+".crt", "PEER_CERT_ALLOWED_CN=m0,m1,m2")
 	}
 	m := all[0]
-	wrong := *m
-	wrong.set("TRUSTED_CA_FILE=" + certificate(t, "", "ca", "") + ".crt")
-	wrong.requireRefusal("different CAs")
-	wrong = *m
-	wrong.setCertificate("PEER_", certificate(t, ca, "etcd-peer", bothUsages))
-	wrong.requireRefusal("cannot share a certificate name")
-
 	start(all...)
 	alice := certificate(t, ca, "alice", bothUsages)
 	credentials := []string{"--cacert", ca + ".crt", "--cert", alice + ".crt", "--key", alice + ".key"}
@@ -95,18 +100,154 @@ func TestSeparateCertificatesKeepClientsAndNodesApart(t *testing.T) {
 	m.arakoon("user", "add", "alice")
 	m.moveMaster("m2")
 
-	pair, err := tls.LoadX509KeyPair(alice+".crt", alice+".key")
-	require.NoError(t, err)
 	for _, from := range []string{"alice", "m1"} {
-		conn, err := tls.Dial("tcp", strings.TrimPrefix(m.peers, "https://"),
-			&tls.Config{Certificates: []tls.Certificate{pair}, InsecureSkipVerify: true})
-		require.NoError(t, err)
-		hello := handshake.Hello{Oldest: core.OldestVersion, Newest: core.Version, Cluster: "token", From: from, To: m.name}
-		_, err = conn.Write(handshake.AppendHello(nil, hello))
-		require.NoError(t, err)
-		welcome, _, err := handshake.Read(conn)
-		require.NoError(t, err)
-		require.Contains(t, string(welcome), "the certificate is not that of the node")
-		_ = conn.Close()
+		require.False(t, m.acceptsHello(alice, from))
+	}
+}
+
+func clientConfig(t *testing.T, stem string) *tls.Config {
+	pair, err := tls.LoadX509KeyPair(stem+".crt", stem+".key")
+	require.NoError(t, err)
+	return &tls.Config{InsecureSkipVerify: true,
+		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil }}
+}
+
+// acceptsHello reports whether the member accepts the certificate of a caller that claims to be the named peer.
+func (m *member) acceptsHello(stem, from string) bool {
+	conn, err := tls.Dial("tcp", strings.TrimPrefix(m.peers, "https://"), clientConfig(m.t, stem))
+	require.NoError(m.t, err) // in TLS 1.3, the server verifies the certificate later
+	defer conn.Close()
+	hello := handshake.Hello{Oldest: core.OldestVersion, Newest: core.Version, Cluster: "token", From: from, To: m.name}
+	_, _ = conn.Write(handshake.AppendHello(nil, hello)) // if this fails, so does the read
+	welcome, _, err := handshake.Read(conn)
+	return err == nil && !strings.Contains(string(welcome), "the certificate is not that of the node")
+}
+
+// servesVersion is like acceptsHello for etcd.
+func (m *member) servesVersion(stem string) bool {
+	client := http.Client{Transport: &http.Transport{TLSClientConfig: clientConfig(m.t, stem), DisableKeepAlives: true}}
+	response, err := client.Get(m.peers + "/version")
+	return err == nil && response.Body.Close() == nil
+}
+
+func TestPeersAreAcceptedAsByEtcd(t *testing.T) {
+	ca := certificate(t, "", "ca", "")
+	callers := map[string]string{
+		"own address":      certificate(t, ca, "peer", bothUsages),
+		"another name":     certificate(t, ca, "other", "clientAuth"),
+		"another address":  certificateFor(t, ca, "peer", bothUsages, "IP:192.0.2.1"),
+		"no address":       certificateFor(t, ca, "peer", bothUsages, ""),
+		"host name":        certificateFor(t, ca, "peer", bothUsages, "IP:192.0.2.1,DNS:localhost"),
+		"wildcard":         certificateFor(t, ca, "peer", bothUsages, "DNS:*.invalid"),
+		"only for servers": certificate(t, ca, "peer", "serverAuth"),
+		"another CA":       certificate(t, certificate(t, "", "ca", ""), "peer", bothUsages),
+	}
+	own := certificateFor(t, ca, "peer", bothUsages, "IP:127.0.0.1,DNS:localhost")
+	for _, variable := range []string{"PEER_CLIENT_CERT_AUTH=true", "PEER_SKIP_CLIENT_SAN_VERIFICATION=true",
+		"PEER_CERT_ALLOWED_CN=peer", "PEER_CERT_ALLOWED_HOSTNAME=localhost"} {
+		ours := newMembers(t, 1, "http", "https")[0]
+		theirs := newMembers(t, 1, "http", "https")[0]
+		theirs.binary = etcdcluster.Binary(t)
+		for _, m := range []*member{ours, theirs} {
+			m.setCertificate("PEER_", own)
+			m.set("PEER_TRUSTED_CA_FILE="+ca+".crt", variable)
+			start(m)
+		}
+		require.True(t, theirs.servesVersion(own))
+		for name, stem := range callers {
+			assert.Equal(t, theirs.servesVersion(stem), ours.acceptsHello(stem, "m1"), "%s: %s", variable, name)
+		}
+		ours.process.Kill()
+		theirs.process.Kill()
+	}
+}
+
+// This is the layout of k3s and RKE2, with a certificate for each direction in addition.
+func TestPeersMayShareCertificatesOfTheirOwnCA(t *testing.T) {
+	clientCA := certificate(t, "", "clients", "")
+	peerCA := certificate(t, "", "peers", "")
+	caller := certificate(t, peerCA, "etcd-peer", "clientAuth")
+	all := newMembers(t, 3, "https", "https")
+	for _, m := range all {
+		m.setCertificate("", certificate(t, clientCA, "etcd-server", bothUsages))
+		m.setCertificate("PEER_", certificate(t, peerCA, "etcd-peer", "serverAuth"))
+		m.setCertificate("PEER_CLIENT_", caller)
+		m.set("TRUSTED_CA_FILE="+clientCA+".crt", "PEER_TRUSTED_CA_FILE="+peerCA+".crt")
+	}
+	m := all[0]
+	elsewhere := *all[2]
+	elsewhere.setCertificate("PEER_", certificateFor(t, peerCA, "etcd-peer", "serverAuth", "IP:192.0.2.1"))
+	elsewhere.launch()
+	m.launch()
+	require.NoError(t, m.process.Poll(t.Context(), timeout, func() error {
+		if log := m.log(); !strings.Contains(log, "not valid for its address") {
+			return errors.New(log)
+		}
+		return nil
+	}))
+	elsewhere.process.Kill()
+	start(all[1:]...)
+	m.waitReady()
+
+	named := certificate(t, clientCA, "m1", bothUsages)
+	require.False(t, m.acceptsHello(named, "m1"))
+	require.Empty(t, httpStatus("--cacert", clientCA+".crt", "--cert", caller+".crt", "--key", caller+".key", m.clients+"/health"))
+
+	// A node's certificate could not add the first user. This one is no node's, because the CA of clients has issued it.
+	t.Setenv("ARAKOON_TLS_CA_CERT", clientCA+".crt")
+	t.Setenv("ARAKOON_TLS_CERT", named+".crt")
+	m.arakoon("user", "add", "m1")
+	m.etcdctl("--cacert", clientCA+".crt", "--cert", named+".crt", "--key", named+".key", "alarm", "list")
+
+	// A user with the name of the peers' certificate can be removed.
+	m.arakoon("user", "add", "etcd-peer")
+	m.arakoon("user", "remove", "etcd-peer")
+	m.moveMaster("m2")
+	require.Contains(t, m.arakoon("status"), "healthy")
+	require.NotContains(t, all[1].log(), "will refuse this node's certificate")
+}
+
+func TestSelfSignedCertificatesEncryptAndAreKept(t *testing.T) {
+	all := newMembers(t, 3, "https", "https")
+	for _, m := range all {
+		m.set("AUTO_TLS=true", "PEER_AUTO_TLS=true")
+	}
+	start(all...)
+	m := all[0]
+	own := filepath.Join(harness.Dir(t), "cert.pem")
+	_, err := harness.Output("", "cp", filepath.Join(m.dir, "fixtures/client/cert.pem"), own)
+	require.NoError(t, err)
+	m.process.Kill()
+	start(m)
+	m.etcdctl("put", "key", "value", "--cacert", own)
+	require.Contains(t, m.log(), "peers are not authenticated")
+	require.NotContains(t, m.log(), "ignored a client certificate")
+}
+
+func TestEachClientURLHasItsOwnScheme(t *testing.T) {
+	ca := certificate(t, "", "ca", "")
+	own := certificate(t, ca, "etcd", bothUsages)
+	credentials := []string{"--cacert", ca + ".crt", "--cert", own + ".crt", "--key", own + ".key"}
+	for _, binary := range []string{etcdcluster.Binary(t), harness.NamedEtcd(t, harness.Binary(t))} {
+		m := newMembers(t, 1, "https", "http")[0]
+		m.binary = binary
+		plain := *newMembers(t, 1, "http", "http")[0]
+		socket := member{t: t, clients: "unix://" + filepath.Join(t.TempDir(), "s")}
+		m.setCertificate("", own)
+		m.set("TRUSTED_CA_FILE="+ca+".crt", "LISTEN_METRICS_URLS="+plain.metricsURL,
+			"LISTEN_CLIENT_URLS="+strings.Join([]string{plain.clients, m.clients, socket.clients}, ","))
+		for range 2 { // the second process finds the socket of the first
+			start(m)
+			m.etcdctl(append(credentials, "put", "key", "value")...)
+			require.Empty(t, httpStatus("--cacert", ca+".crt", m.clients+"/health"))
+			require.Equal(t, "key\nvalue", plain.etcdctl("get", "key"))
+			require.Equal(t, "key\nvalue", socket.etcdctl("get", "key"))
+			for _, url := range []string{plain.clients, plain.metricsURL} {
+				for _, path := range []string{"/health", "/metrics", "/readyz"} {
+					require.Equal(t, "200", httpStatus(url+path), "%s %s", binary, url+path)
+				}
+			}
+			m.process.Kill()
+		}
 	}
 }

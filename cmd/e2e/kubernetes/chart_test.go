@@ -102,6 +102,21 @@ func TestChartRestartsPodsForOptionsButNotForScaling(t *testing.T) {
 	require.NotEqual(t, original, pod("--set=options.history_age=2h"))
 }
 
+func TestChartPassesThePodSettingsToEveryPod(t *testing.T) {
+	out, err := helmOffline(t, "template", "--set=priorityClassName=high,serviceAccountName=own,podAnnotations.a/b=c",
+		"--set=podSecurityContext.runAsUser=null,podSecurityContext.runAsGroup=null,podSecurityContext.fsGroup=null",
+		"--set=securityContext.readOnlyRootFilesystem=false")
+	require.NoError(t, err)
+	pods := strings.Count(out, "enableServiceLinks")
+	require.Equal(t, 5, pods)
+	for _, text := range []string{`priorityClassName: "high"`, `"a/b":`, `"runAsNonRoot":true`,
+		`"readOnlyRootFilesystem":false`} {
+		require.Equal(t, pods, strings.Count(out, text), text)
+	}
+	require.Equal(t, pods-2, strings.Count(out, `serviceAccountName: "own"`))
+	require.NotContains(t, out, "65532")
+}
+
 func TestChartFitsLongestNamesIntoMembership(t *testing.T) {
 	// Helm allows 53 characters. The chart keeps a name of up to 24, which therefore gives the longest addresses.
 	longest := "arakoon" + strings.Repeat("x", 46)

@@ -7,40 +7,66 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net/http"
 	"os"
+	"path/filepath"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/openvstorage/arakoon-go/cmd/internal/offline"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/config"
+	"github.com/openvstorage/arakoon-go/realnet/safepath"
 )
 
-// checkPeerCertificate returns an error unless the other nodes would accept the certificate of the local node.
-// It returns the TLS configuration for connecting to the peer URLs, or nil if they use plaintext.
-func checkPeerCertificate(cfg *config.Config) (*tls.Config, error) {
+// keepStoredName gives the only member of a cluster the name in its log. A Deployment passes the name of its pod, which
+// changes at each restart. In a larger cluster, another name suggests the disk of another member, and is refused later.
+func (s *settings) keepStoredName(cfg *config.Config, stored string) {
+	n := &cfg.Nodes[0]
+	if stored == "" || stored == n.Name || len(cfg.Nodes) > 1 {
+		return
+	}
+	owner := *n
+	owner.Name = stored
+	if offline.IsOnlyMember(&owner, cfg.ClusterID) {
+		s.warn("--name is %s, but the node keeps the name %s, which is in its files", n.Name, stored)
+		*n = owner
+	}
+}
+
+// memberFileText is the content of the file that takes the place of etcd's directory "member".
+const memberFileText = `This directory holds the data of Arakoon, which etcd cannot read. This file makes etcd refuse to start,
+because it would otherwise serve an empty store. See docs/guides/etcd-binary.md for the way back to etcd.
+`
+
+// lockOutEtcd makes etcd fail on a data directory that server.RefuseEtcdDir has accepted.
+func lockOutEtcd(dir string) error {
+	path := filepath.Join(dir, "member")
+	if info, err := os.Lstat(path); err == nil && info.Mode().IsRegular() {
+		return nil
+	}
+	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) { // a script may have created it empty
+		return fmt.Errorf("%w. Next: move it away, because the name is needed for a file that keeps etcd out", err)
+	}
+	return safepath.WriteFile(path, []byte(memberFileText), 0o644)
+}
+
+// probeConfig returns the TLS configuration for connecting to the peer URLs, or nil if they use plaintext.
+func probeConfig(cfg *config.Config) (*tls.Config, error) {
 	n := &cfg.Nodes[0]
 	if n.TLSCert == "" {
 		return nil, nil
 	}
-	peers, err := certs.Open(certs.Paths{CA: cfg.TLS.CA, Cert: n.TLSCert, Key: n.TLSKey}, n.Name)
+	if cfg.TLS.PeerRule.Unverified {
+		return &tls.Config{InsecureSkipVerify: true}, nil
+	}
+	files, err := certs.Open(cmp.Or(cfg.TLS.PeerClientPaths, certs.Paths{CA: cfg.TLS.CA, Cert: n.TLSCert, Key: n.TLSKey}), "")
 	if err != nil {
 		return nil, err
 	}
-	if e, ok := errors.AsType[*certs.Error](peers.Current().Check(n.Name)); ok {
-		return nil, fmt.Errorf("--peer-cert-file %s: %v (%s). Members cannot share a certificate name. Next: let the "+
-			"peer CA issue a certificate with the common name %s, for both server and client authentication",
-			n.TLSCert, e.Reason, e.Detail, n.Name)
-	}
-	// Nodes present their peer certificates to each other's client URLs. With two CAs, the issuer of client
-	// certificates could also create identities that count as nodes there.
-	clients, err := certs.Open(certs.Paths{CA: cmp.Or(n.ServiceTLS.CA, cfg.TLS.CA)}, "")
-	if err == nil && !clients.Current().Pool.Equal(peers.Current().Pool) {
-		err = errors.New("--trusted-ca-file and --peer-trusted-ca-file hold different CAs, which is not supported. " +
-			"Next: issue the certificates of clients and peers from one CA")
-	}
-	return peers.ClientConfig(cfg.TLS.Protocol, true), err
+	return files.ClientConfig(cfg.TLS.Protocol, true), nil
 }
 
 // probeTimeout limits the wait for the peer URL of another member.

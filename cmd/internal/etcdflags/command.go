@@ -49,7 +49,7 @@ mapped, ignored or refused. The global flags of arakoon do not apply.`,
 				return term.WithExitCode(term.ExitConfig, term.WithFileAdvice(err))
 			}
 			without := s.list("bootstrap-without")
-			return serve.RunNode(a, &serve.NodeOptions{Name: s.get("name"), Without: without, Etcd: &serve.EtcdOptions{
+			return serve.RunNode(a, &serve.NodeOptions{Name: cfg.Nodes[0].Name, Without: without, Etcd: &serve.EtcdOptions{
 				Config: cfg, Warnings: s.warnings, Container: inContainer(),
 				LogToStdout: slices.Contains(s.list("log-outputs"), "stdout"),
 			}})
@@ -57,23 +57,36 @@ mapped, ignored or refused. The global flags of arakoon do not apply.`,
 	}
 }
 
-// prepare returns the configuration of the node, and creates its directories once all checks have passed.
+// prepare returns the configuration of the node, and creates its directories and files once all checks have passed.
 func prepare(s *settings) (*config.Config, error) {
 	var m machine
 	m.hostname, _ = os.Hostname() // cannot fail on Linux and macOS
+	var storedName string
 	if d, err := offline.Open(s.tlogDir(), ""); err == nil {
-		m.clusterID = tlog.ClusterID(d, ".")
+		m.clusterID, storedName = tlog.Owner(d, ".")
 	}
 	cfg, err := s.translate(m)
 	if err = cmp.Or(server.RefuseEtcdDir(s.dataDir()), err); err != nil {
 		return nil, err
 	}
-	peerTLS, err := checkPeerCertificate(cfg)
+	s.keepStoredName(cfg, storedName)
+	peerTLS, err := probeConfig(cfg)
 	if err == nil && m.clusterID == "" {
 		err = refuseEtcdPeers(cfg.Nodes[1:], peerTLS)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return cfg, cmp.Or(safepath.MkdirAll(s.dataDir(), 0o700), safepath.MkdirAll(s.tlogDir(), 0o700))
+	return cfg, s.createFiles()
+}
+
+func (s *settings) createFiles() error {
+	err := cmp.Or(safepath.MkdirAll(s.dataDir(), 0o700), safepath.MkdirAll(s.tlogDir(), 0o700))
+	if err == nil {
+		err = lockOutEtcd(s.dataDir())
+	}
+	for i := 0; err == nil && i < len(s.selfSigned); i++ {
+		err = s.selfSigned[i].create()
+	}
+	return err
 }

@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -62,13 +63,18 @@ func TestFlagsOverrideVariablesAndEveryAdjustmentIsLogged(t *testing.T) {
 
 func TestBadValuesAndUnenforcedRestrictionsAreRefusedByName(t *testing.T) {
 	for _, line := range []string{
-		"--force-new-cluster", "--config-file f", "--peer-cert-allowed-cn etcd", "--peer-cert-allowed-hostname h",
-		"--client-cert-allowed-hostname h", "--client-crl-file f", "--peer-crl-file f", "--host-whitelist h",
-		"--cors h", "--enable-grpc-gateway=false", "--client-cert-auth", "--peer-client-cert-auth",
-		"--trusted-ca-file f", "--peer-trusted-ca-file f", "--cipher-suites none", "--tls-min-version 1",
+		"--force-new-cluster", "--client-cert-allowed-hostname h", "--client-crl-file f", "--peer-crl-file f",
+		"--host-whitelist h", "--cors h", "--enable-grpc-gateway=false", "--cipher-suites none", "--tls-min-version 1",
+		"--client-cert-auth --listen-client-urls http://a:1", "--trusted-ca-file f --listen-client-http-urls http://a:1",
+		"--peer-client-cert-auth --listen-peer-urls http://a:1", "--peer-trusted-ca-file f --listen-peer-urls http://a:1",
+		"--peer-cert-allowed-cn n --listen-peer-urls http://a:1",
+		"--peer-cert-allowed-hostname h --listen-peer-urls https://a:1 --peer-auto-tls",
+		"--client-cert-auth --listen-client-urls https://a:1 --auto-tls",
 		"--client-cert-auth --listen-client-urls https://a:1 --cert-file c --key-file k",
-		"--listen-client-urls http://a:1,https://b:1", "--listen-client-urls https://a:1", "--listen-client-urls ,",
-		"--listen-client-urls unix://a:1", "--listen-client-urls http://a:0", "--listen-peer-urls http://a:65536",
+		"--listen-peer-urls https://a:1,http://b:1 --peer-auto-tls", "--listen-peer-urls unix://a",
+		"--listen-client-urls http://a:1,https://a:1 --auto-tls", "--listen-client-urls https://a:1",
+		"--listen-client-urls ,", "--listen-client-urls unix://", "--listen-client-urls http://a:0",
+		"--listen-peer-urls http://a:65536", "--auth-token other",
 		"--listen-metrics-urls https://a:1", "--name ../a", "--initial-cluster other=http://a:1", "--initial-cluster =",
 		"--initial-cluster default=http://a:1,b=http://0.0.0.0:1", "--initial-cluster default=https://a:1",
 		"--initial-cluster default=http://a:1,b=http://a:1", "--initial-cluster default=http://a:1,default=http://a:2",
@@ -77,6 +83,84 @@ func TestBadValuesAndUnenforcedRestrictionsAreRefusedByName(t *testing.T) {
 		_, _, err := translated(t, line)
 		name, _, _ := strings.Cut(strings.Fields(line)[0], "=")
 		assert.ErrorContains(t, err, name, line)
+	}
+}
+
+func TestFlagsWithoutAnEffectOnlyWarn(t *testing.T) {
+	for _, line := range []string{
+		"--peer-trusted-ca-file f --peer-client-cert-auth", "--trusted-ca-file f --listen-client-urls unix://s",
+		"--auto-tls --listen-client-urls http://a:1", "--auth-token jwt,pub-key=f",
+		"--auto-tls --listen-client-urls https://a:1 --cert-file c --key-file k",
+	} {
+		cfg, warnings, err := translated(t, line)
+		require.NoError(t, err, line)
+		assert.NotEmpty(t, warnings, line)
+		assert.Nil(t, cfg.TLS.PeerRule, line)
+	}
+}
+
+func TestTLSIsChosenForEachClientURL(t *testing.T) {
+	cfg, _, err := translated(t, "--cert-file c --key-file k --trusted-ca-file ca --auth-token jwt,ttl=10m "+
+		"--listen-client-urls http://127.0.0.1:1,https://a:2,unix:///s,unixs://t --listen-client-http-urls https://a:3")
+	require.NoError(t, err)
+	assert.Equal(t, []string{"127.0.0.1:1", "a:2", "unix:///s", "unix://t", "a:3"}, cfg.Nodes[0].Listen.Etcd)
+	assert.Equal(t, []string{"127.0.0.1:1", "unix:///s"}, cfg.TLS.Plaintext)
+	assert.Equal(t, []string{"http://127.0.0.1:1", "https://a:2", "unix:///s", "unixs://t"}, cfg.Nodes[0].EtcdURLs)
+	assert.Equal(t, 2, cfg.Nodes[0].EtcdPort)
+	assert.Equal(t, 10*time.Minute, cfg.EtcdTokenTTL)
+}
+
+func translatedFile(t *testing.T, text, line string) (*config.Config, string, error) {
+	path := filepath.Join(t.TempDir(), "etcd.yml")
+	require.NoError(t, os.WriteFile(path, []byte(text), 0o644))
+	s, err := parse(strings.Fields(line), []string{"ETCD_CONFIG_FILE=" + path})
+	if err != nil {
+		return nil, "", err
+	}
+	cfg, err := s.translate(machine{hostname: "box"})
+	return cfg, strings.Join(s.warnings, "\n"), err
+}
+
+func TestAFileMeansTheSameAsItsFlagsAndReplacesTheCommandLine(t *testing.T) {
+	got, warnings, err := translatedFile(t, `
+name: 1.10
+listen-client-urls: https://a:1
+listen-peer-urls: https://a:2
+log-outputs: [stdout, file]
+watch-progress-notify-interval: 5000000000
+auto-compaction-retention: 1
+discovery:
+proxy: off
+force-new-cluster: no
+client-cert-auth: true
+unknown: {a: b}
+client-transport-security: {cert-file: c, key-file: k}
+peer-transport-security:
+  {cert-file: p, key-file: q, trusted-ca-file: ca, client-cert-auth: yes, allowed-cn: [x, y], allowed-hostname: }
+`, "--data-dir other")
+	require.NoError(t, err)
+	want, _, err := translated(t, "--name 1.10 --listen-client-urls https://a:1 --listen-peer-urls https://a:2 "+
+		"--log-outputs stdout,file --watch-progress-notify-interval 5s --auto-compaction-retention 1 --cert-file c "+
+		"--key-file k --peer-cert-file p --peer-key-file q --peer-trusted-ca-file ca --peer-cert-allowed-cn x,y")
+	require.NoError(t, err)
+	assert.Equal(t, want, got)
+	for _, text := range []string{"--data-dir has no effect", "key unknown", "key client-cert-auth"} {
+		assert.Contains(t, warnings, text)
+	}
+}
+
+func TestABadFileAndItsUnenforcedRestrictionsAreRefused(t *testing.T) {
+	for text, reason := range map[string]string{
+		"": "empty", "a: [": "etcd.yml", "- name": "etcd.yml", "name: a\nname: b": "already defined",
+		"name: {a: b}": "etcd.yml:1: name", "force-new-cluster: maybe": "force-new-cluster",
+		"peer-transport-security: on":                        "peer-transport-security",
+		"force-new-cluster: true":                            "cluster recover",
+		"client-transport-security: {allowed-cn: [a]}":       "client-cert-allowed-cn",
+		"client-transport-security: {allowed-hostname: [a]}": "client-cert-allowed-hostname",
+		"discovery-config: {discovery-token: a}":             "discovery-token",
+	} {
+		_, _, err := translatedFile(t, text, "")
+		assert.ErrorContains(t, err, reason, text)
 	}
 }
 

@@ -16,14 +16,14 @@ import (
 
 // settings holds the values of etcd's flags, and the messages that reading them has produced.
 type settings struct {
-	flags    *flag.FlagSet
-	warnings []string
-	err      error // the first error
+	flags      *flag.FlagSet
+	selfSigned []selfSigned // certificates that must be created
+	warnings   []string
+	err        error // the first error
 }
 
-// parse reads a command line and an environment. The command line takes precedence. The error is
-// flag.ErrHelp if the command line asks for help.
-func parse(args, environ []string) (*settings, error) {
+// newSettings returns the defaults of all flags.
+func newSettings() *settings {
 	s := &settings{flags: flag.NewFlagSet("etcd", flag.ContinueOnError)}
 	s.flags.SetOutput(io.Discard)
 	for _, g := range groups {
@@ -37,6 +37,13 @@ func parse(args, environ []string) (*settings, error) {
 			s.flags.Var(s.flags.Lookup(name).Value, experimental+name, "")
 		}
 	}
+	return s
+}
+
+// parse reads a command line and an environment. The command line takes precedence, and a configuration file
+// replaces both. The error is flag.ErrHelp if the command line asks for help.
+func parse(args, environ []string) (*settings, error) {
+	s := newSettings()
 	s.readEnvironment(environ)
 	if err := s.flags.Parse(args); err != nil {
 		return nil, err
@@ -44,7 +51,19 @@ func parse(args, environ []string) (*settings, error) {
 	if s.flags.NArg() > 0 {
 		return nil, fmt.Errorf("%q is not a flag, and the subcommands of etcd are not supported", s.flags.Arg(0))
 	}
-	return s, nil
+	if !s.changed("config-file") || s.changed("version") {
+		return s, nil
+	}
+	file, err := readFile(s.get("config-file"))
+	if err != nil {
+		return nil, err
+	}
+	s.flags.Visit(func(f *flag.Flag) {
+		if f.Name != "config-file" {
+			file.warn("--%s has no effect, because --config-file replaces all flags and variables, as in etcd", f.Name)
+		}
+	})
+	return file, nil
 }
 
 func (s *settings) readEnvironment(environ []string) {

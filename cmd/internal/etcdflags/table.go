@@ -24,10 +24,11 @@ const experimental = "experimental-"
 
 // groups lists all flags of etcd 3.5 to 3.7. A flag that restricts access must never be ignored.
 var groups = []group{
-	{mapped, "name=default", "The name of the node."},
+	{mapped, "name=default", "The name of the node. The only member of a cluster keeps the name in its files."},
 	{mapped, "data-dir wal-dir", "The options home and tlog_dir."},
-	{mapped, "listen-client-urls=http://localhost:2379",
-		"Serves etcd clients and the arakoon command. Either all URLs use https, or none."},
+	{mapped, "config-file", "A YAML file that replaces all other flags and variables."},
+	{mapped, "listen-client-urls=http://localhost:2379 listen-client-http-urls",
+		"Each URL serves gRPC, HTTP and the arakoon command. Its scheme is http, https, unix or unixs."},
 	{mapped, "advertise-client-urls", "The option etcd_urls. The host name replaces a wildcard."},
 	{mapped, "listen-peer-urls=http://localhost:2380", "The option messaging_listen."},
 	{mapped, "initial-advertise-peer-urls=http://localhost:2380 initial-cluster",
@@ -38,10 +39,15 @@ var groups = []group{
 	{mapped, "listen-metrics-urls", "Serves only /metrics, /health, /livez and /readyz."},
 	{mapped, "cert-file key-file", "The certificate of the client URLs."},
 	{mapped, "trusted-ca-file client-cert-auth=false", "As in etcd, the CA alone makes client certificates mandatory."},
-	{mapped, "peer-cert-file peer-key-file peer-trusted-ca-file peer-client-cert-auth=false",
-		"Peers with TLS always verify each other. The common name must be the name of the node."},
+	{mapped, `peer-cert-file peer-key-file peer-client-cert-file peer-client-key-file peer-trusted-ca-file
+		peer-client-cert-auth=false`, "Peers with certificate files always verify each other."},
+	{mapped, "peer-cert-allowed-cn peer-cert-allowed-hostname peer-skip-client-san-verification=false",
+		"Select the certificates that peers accept, as in etcd."},
+	{mapped, "auto-tls=false peer-auto-tls=false self-signed-cert-validity=1",
+		"Without certificate files, the node signs its own certificate, and verifies no other."},
 	{mapped, "tls-min-version=TLS1.2 cipher-suites", "The options tls_version and tls_cipher_list."},
-	{mapped, "auth-token-ttl", "The option etcd_auth_token_ttl."},
+	{mapped, "auth-token=simple auth-token-ttl",
+		"The option etcd_auth_token_ttl. Of the settings for JWT, only ttl is used, because Arakoon has its own tokens."},
 	{mapped, "auto-compaction-mode=periodic auto-compaction-retention=0",
 		"The option history_age. In revision mode, only the size of the history is limited."},
 	{mapped, "quota-backend-bytes", "The option history_bytes, 2 GiB by default. Live keys are not limited."},
@@ -72,27 +78,19 @@ var groups = []group{
 		"The node serves all metrics, and no profiles or traces."},
 	{ignored, "enable-v2=false enable-v2v3 v2-deprecation", "Only the v3 API is served."},
 	{ignored, "client-cert-file client-key-file", "The JSON gateway makes no connections."},
-	{ignored, "peer-skip-client-san-verification=false", "The common name identifies a peer."},
 	{ignored, "bcrypt-cost", "The cost of password hashes is fixed."},
-	{ignored, `self-signed-cert-validity proxy-dial-timeout proxy-failure-wait proxy-read-timeout
+	{ignored, `proxy-dial-timeout proxy-failure-wait proxy-read-timeout
 		proxy-refresh-interval proxy-write-timeout discovery-cacert discovery-cert discovery-dial-timeout
 		discovery-fallback discovery-insecure-skip-tls-verify=false discovery-insecure-transport=true
 		discovery-keepalive-time discovery-keepalive-timeout discovery-key discovery-password discovery-proxy
 		discovery-request-timeout discovery-srv-name discovery-user`, "Only a refused feature uses the value."},
 
-	{refused, "config-file", "YAML files are not read. Pass the settings as flags or variables."},
 	{refused, "force-new-cluster=false", "After the loss of a majority, use arakoon cluster recover."},
 	{refused, "discovery discovery-srv discovery-endpoints discovery-token",
 		"Only static clusters are supported. List the members in --initial-cluster."},
 	{refused, "proxy=off", "Arakoon has no proxy mode. Use a load balancer."},
-	{refused, "auto-tls=false peer-auto-tls=false", "A node does not sign its own certificate. Pass certificate files."},
-	{refused, "peer-client-cert-file peer-client-key-file",
-		"A node has one peer certificate. Pass one with both key usages as --peer-cert-file."},
-	{refused, "peer-cert-allowed-cn peer-cert-allowed-hostname",
-		"Peers cannot share a name. Give each a certificate for its --name, which is always verified."},
-	{refused, "client-cert-allowed-hostname client-crl-file peer-crl-file",
+	{refused, "client-cert-allowed-cn client-cert-allowed-hostname client-crl-file peer-crl-file",
 		"The restriction would not be enforced. Control access with arakoon user and arakoon member."},
-	{refused, "cors=* host-whitelist=* enable-grpc-gateway=true listen-client-http-urls tls-max-version=TLS1.3",
+	{refused, "cors=* host-whitelist=* enable-grpc-gateway=true tls-max-version=TLS1.3",
 		"The restriction would not be enforced. Remove the flag, or apply the restriction in a proxy."},
-	{refused, "auth-token=simple", "Arakoon issues its own tokens. Set their lifetime with --auth-token-ttl."},
 }

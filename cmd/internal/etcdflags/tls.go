@@ -1,9 +1,13 @@
 package etcdflags
 
 import (
+	"cmp"
 	"crypto/tls"
+	"path/filepath"
 	"slices"
+	"strings"
 
+	"github.com/openvstorage/arakoon-go/realnet/address"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
@@ -11,13 +15,11 @@ import (
 var tlsVersions = map[string]uint16{"TLS1.2": tls.VersionTLS12, "TLS1.3": tls.VersionTLS13}
 
 // translateTLS sets the TLS options of the cluster and of the local node.
-func (s *settings) translateTLS(cfg *config.Config) {
-	clients := s.tlsFiles("", "listen-client-urls")
-	peers := s.tlsFiles("peer-", "listen-peer-urls")
-	if peers.Cert != "" && peers.CA == "" {
-		s.fail("peer-trusted-ca-file", "peers with TLS always verify each other. Pass their CA")
-	}
-	if s.changed("client-cert-auth") && clients.CA == "" {
+func (s *settings) translateTLS(cfg *config.Config, hostname string) {
+	clientURLs := s.listenEndpoints("listen-client-urls", "listen-client-http-urls")
+	clients := s.tlsFiles("", "listen-client-urls", clientURLs, hostname)
+	peers := s.tlsFiles("peer-", "listen-peer-urls", s.listenEndpoints("listen-peer-urls"), hostname)
+	if s.changed("client-cert-auth") && clients.Cert != "" && clients.CA == "" {
 		s.fail("client-cert-auth", "the CAs of the system are not trusted. Pass --trusted-ca-file")
 	}
 	cfg.TLS = config.TLS{
@@ -26,34 +28,92 @@ func (s *settings) translateTLS(cfg *config.Config) {
 		Service:         clients.Cert != "",
 		Admin:           clients.Cert != "",
 		ValidateService: clients.CA != "",
-		Metrics:         s.changed("listen-metrics-urls") && s.encrypted("listen-metrics-urls"),
+		EtcdTLS:         config.EtcdTLS{ServicePaths: clients},
 	}
-	if cfg.TLS.Metrics && !cfg.TLS.Service {
-		s.fail("listen-metrics-urls", "https uses the certificate of the client URLs. Use https for those too")
+	for _, e := range slices.Concat(clientURLs, s.listenEndpoints("listen-metrics-urls")) {
+		if !e.encrypted() {
+			cfg.TLS.Plaintext = append(cfg.TLS.Plaintext, e.address())
+		} else if !cfg.TLS.Service {
+			s.fail("listen-metrics-urls", "https uses the certificate of the client URLs. Use https for one of those too")
+		}
 	}
-	self := &cfg.Nodes[0]
-	self.TLSCert = peers.Cert
-	self.TLSKey = peers.Key
-	self.ServiceTLS = clients
+	if peers.Cert != "" {
+		s.translatePeerTLS(cfg, peers)
+	}
 }
 
-// tlsFiles returns the files in the flags with the given prefix, or none if the flag urls specifies plaintext.
-func (s *settings) tlsFiles(prefix, urls string) certs.Paths {
+func (s *settings) translatePeerTLS(cfg *config.Config, files certs.Paths) {
+	cfg.Nodes[0].TLSCert = files.Cert
+	cfg.Nodes[0].TLSKey = files.Key
+	cfg.TLS.PeerRule = &certs.PeerRule{
+		Unverified: files.CA == "", AnyCaller: s.changed("peer-skip-client-san-verification"),
+		Names: s.list("peer-cert-allowed-cn"), Hosts: s.list("peer-cert-allowed-hostname"),
+	}
+	if files.CA == "" && s.changed("peer-cert-file") {
+		s.fail("peer-trusted-ca-file", "peers with certificate files always verify each other. Pass their CA")
+	}
+	if s.changed("peer-client-cert-file") != s.changed("peer-client-key-file") {
+		s.fail("peer-client-cert-file", "a certificate and its key are required together. Pass --peer-client-key-file too")
+	}
+	if files.CA != "" && s.changed("peer-client-cert-file") {
+		cfg.TLS.PeerClientPaths = certs.Paths{
+			CA: files.CA, Cert: s.get("peer-client-cert-file"), Key: s.get("peer-client-key-file"),
+		}
+	}
+}
+
+// restrictions lists the flags that refuse callers without the right certificate, by the prefix of the other flags.
+var restrictions = map[string][]string{
+	"":      {"trusted-ca-file", "client-cert-auth"},
+	"peer-": {"peer-trusted-ca-file", "peer-client-cert-auth", "peer-cert-allowed-cn", "peer-cert-allowed-hostname"},
+}
+
+// tlsFiles returns the files in the flags with the given prefix, or none if all endpoints use plaintext. urls is the
+// flag that errors name.
+func (s *settings) tlsFiles(prefix, urls string, endpoints []endpoint, hostname string) certs.Paths {
 	files := certs.Paths{
 		CA: s.get(prefix + "trusted-ca-file"), Cert: s.get(prefix + "cert-file"), Key: s.get(prefix + "key-file"),
 	}
-	switch encrypted := s.encrypted(urls); {
-	case encrypted && (files.Cert == "" || files.Key == ""):
-		s.fail(urls, "https needs --%scert-file and --%[1]skey-file", prefix)
-	case encrypted:
+	restricting := slices.DeleteFunc(slices.Clone(restrictions[prefix]), func(name string) bool { return !s.changed(name) })
+	automatic := s.changed(prefix + "auto-tls")
+	exposed := slices.ContainsFunc(endpoints, func(e endpoint) bool { return !address.LocalOnly(e.address()) })
+	switch encrypted := slices.ContainsFunc(endpoints, endpoint.encrypted); {
+	case !encrypted && len(restricting) > 0 && exposed:
+		s.fail(urls, "http would admit callers without a certificate. Use https, or remove --%s",
+			strings.Join(restricting, " and --"))
+	case !encrypted:
+		if files != (certs.Paths{}) || len(restricting) > 0 || automatic {
+			s.warn("the flags for TLS have no effect on --%s, because it uses http", urls)
+		}
+	case files.Cert != "" && files.Key != "":
+		if automatic {
+			s.warn("--%sauto-tls has no effect, because --%[1]scert-file is set", prefix)
+		}
 		return files
-	case files.CA != "" || s.changed(prefix+"client-cert-auth"):
-		s.fail(urls, "http would admit callers without a certificate. "+
-			"Use https, or remove --%strusted-ca-file and --%[1]sclient-cert-auth", prefix)
-	case files.Cert != "":
-		s.warn("--%scert-file has no effect, because --%s uses http", prefix, urls)
+	case !automatic || files.Cert != "" || files.Key != "":
+		s.fail(urls, "https needs --%scert-file and --%[1]skey-file, or --%[1]sauto-tls", prefix)
+	case len(restricting) > 0:
+		s.fail(restricting[0], "--%sauto-tls verifies no certificate. Pass --%[1]scert-file and --%[1]skey-file", prefix)
+	default:
+		return s.addSelfSigned(cmp.Or(strings.TrimSuffix(prefix, "-"), "client"), endpoints, hostname)
 	}
 	return certs.Paths{}
+}
+
+// addSelfSigned records that a certificate for the endpoints must be created, and returns its paths.
+func (s *settings) addSelfSigned(kind string, endpoints []endpoint, hostname string) certs.Paths {
+	dir := filepath.Join(s.dataDir(), "fixtures", kind)
+	c := selfSigned{
+		paths: certs.Paths{Cert: filepath.Join(dir, "cert.pem"), Key: filepath.Join(dir, "key.pem")},
+		hosts: []string{"localhost", hostname},
+		years: max(1, int(s.number("self-signed-cert-validity", config.Range{Min: 1, Max: 1000}))),
+	}
+	for _, e := range slices.Concat(endpoints, s.listenEndpoints("advertise-client-urls")) {
+		c.hosts = append(c.hosts, e.host)
+	}
+	c.hosts = slices.DeleteFunc(c.hosts, func(host string) bool { return host == "" })
+	s.selfSigned = append(s.selfSigned, c)
+	return c.paths
 }
 
 func (s *settings) cipherSuites() (ids []uint16) {

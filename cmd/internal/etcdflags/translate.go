@@ -49,14 +49,14 @@ func (s *settings) translate(m machine) (*config.Config, error) {
 				MaxTxnOps:       int(s.number("max-txn-ops", config.RangeOf("etcd_max_txn_ops"))),
 				MaxRequestBytes: int(s.number("max-request-bytes", config.RangeOf("etcd_max_request_bytes"))),
 			},
-			EtcdTokenTTL: time.Duration(s.number("auth-token-ttl", config.Range{Min: 1, Max: 1e9})) * time.Second,
+			EtcdTokenTTL: s.tokenTTL(),
 			HistoryAge:   s.historyAge(),
 			HistoryBytes: s.historyBytes(),
 		},
 		Nodes: []config.Node{s.localNode()},
 	}
-	s.translateTLS(cfg)
-	s.translateClientURLs(&cfg.Nodes[0], m.hostname)
+	s.translateTLS(cfg, m.hostname)
+	s.translateClientURLs(cfg, m.hostname)
 	s.translateMembers(cfg, m.clusterID != "")
 	return cfg, s.err
 }
@@ -78,6 +78,26 @@ func (s *settings) localNode() config.Node {
 		n.LogSinks = append(n.LogSinks, config.Sink{Console: console, Path: output})
 	}
 	return n
+}
+
+// tokenTTL returns the lifetime of a login token, or 0 for the default.
+func (s *settings) tokenTTL() time.Duration {
+	const name = "auth-token"
+	options := s.list(name)
+	if !s.changed(name) || slices.Equal(options, []string{"simple"}) {
+		return time.Duration(s.number("auth-token-ttl", config.Range{Min: 1, Max: 1e9})) * time.Second
+	}
+	if len(options) == 0 || options[0] != "jwt" {
+		s.fail(name, "the value must begin with simple or jwt")
+	}
+	s.warn("--%s: only ttl is used, because Arakoon issues its own tokens", name)
+	for _, option := range options {
+		if text, found := strings.CutPrefix(option, "ttl="); found {
+			ttl, _ := time.ParseDuration(text) // etcd too uses the default instead of an invalid value
+			return within(s, name, max(ttl, 0), time.Second, 1e9*time.Second)
+		}
+	}
+	return 0
 }
 
 func (s *settings) historyAge() time.Duration {

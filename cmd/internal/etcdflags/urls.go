@@ -13,13 +13,24 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
-// An endpoint is a parsed URL.
+// An endpoint is a parsed URL. It has either a host and a port, or the path of a Unix socket.
 type endpoint struct {
 	scheme, host string
 	port         int
+	socket       string
 }
 
-func (e endpoint) address() string { return net.JoinHostPort(e.host, strconv.Itoa(e.port)) }
+// address returns the endpoint in the form that config.Listen has.
+func (e endpoint) address() string {
+	if e.socket != "" {
+		return address.SocketPrefix + e.socket
+	}
+	return net.JoinHostPort(e.host, strconv.Itoa(e.port))
+}
+
+func (e endpoint) url() string { return e.scheme + "://" + cmp.Or(e.socket, e.address()) }
+
+func (e endpoint) encrypted() bool { return e.scheme == "https" || e.scheme == "unixs" }
 
 // parseURL parses one URL in the value of the named flag.
 func (s *settings) parseURL(name, text string) endpoint {
@@ -27,11 +38,17 @@ func (s *settings) parseURL(name, text string) endpoint {
 	if err != nil {
 		u = &url.URL{}
 	}
+	if path := u.Host + u.Path; (u.Scheme == "unix" || u.Scheme == "unixs") && path != "" {
+		if strings.Contains(name, "peer") || name == "initial-cluster" {
+			s.fail(name, "peers cannot use Unix sockets. Use http://127.0.0.1:PORT, or port 0 for a single node")
+		}
+		return endpoint{scheme: u.Scheme, socket: path}
+	}
 	port, err := strconv.ParseUint(u.Port(), 10, 16)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Path != "" {
-		s.fail(name, "%q is neither http://HOST:PORT nor https://HOST:PORT", text)
+		s.fail(name, "%q is none of http://HOST:PORT, https://HOST:PORT and unix://PATH", text)
 	}
-	return endpoint{u.Scheme, cmp.Or(u.Hostname(), "0.0.0.0"), int(port)}
+	return endpoint{scheme: u.Scheme, host: cmp.Or(u.Hostname(), "0.0.0.0"), port: int(port)}
 }
 
 // endpoints returns the URLs of a flag. The result is never empty.
@@ -42,44 +59,60 @@ func (s *settings) endpoints(name string) (all []endpoint) {
 	return all
 }
 
-// encrypted reports whether the URLs of a flag use TLS.
-func (s *settings) encrypted(name string) bool { return s.endpoints(name)[0].scheme == "https" }
+// listenEndpoints returns the distinct URLs of those of the flags that have a value.
+func (s *settings) listenEndpoints(names ...string) (all []endpoint) {
+	for _, name := range names {
+		if s.get(name) == "" {
+			continue
+		}
+		for _, e := range s.endpoints(name) {
+			switch i := slices.IndexFunc(all, func(other endpoint) bool { return other.address() == e.address() }); {
+			case i < 0:
+				all = append(all, e)
+			case all[i] != e:
+				s.fail(name, "%s is listed with and without TLS. Use a port for each", e.address())
+			}
+		}
+	}
+	return all
+}
 
-// listenAddresses returns the URLs of a flag as HOST:PORT.
-func (s *settings) listenAddresses(name string) (addresses []string) {
-	all := s.endpoints(name)
-	for _, e := range all {
-		if e.scheme != all[0].scheme {
-			s.fail(name, "http and https cannot be mixed. Use one scheme for all URLs")
-		}
-		if !slices.Contains(addresses, e.address()) {
-			addresses = append(addresses, e.address())
-		}
+// listenAddresses is like listenEndpoints, but returns the addresses.
+func (s *settings) listenAddresses(names ...string) (addresses []string) {
+	for _, e := range s.listenEndpoints(names...) {
+		addresses = append(addresses, e.address())
 	}
 	return addresses
 }
 
+// placeholderPort is the etcd port of a node that advertises only Unix sockets. Port 0 would disable the port.
+const placeholderPort = 2379
+
 // translateClientURLs sets the addresses of the etcd port and of the metrics.
-func (s *settings) translateClientURLs(n *config.Node, hostname string) {
-	n.Listen.Etcd = s.listenAddresses("listen-client-urls")
-	if s.changed("listen-metrics-urls") {
-		n.Listen.Metrics = s.listenAddresses("listen-metrics-urls")
-	}
+func (s *settings) translateClientURLs(cfg *config.Config, hostname string) {
+	n := &cfg.Nodes[0]
+	n.Listen.Etcd = s.listenAddresses("listen-client-urls", "listen-client-http-urls")
+	n.Listen.Metrics = s.listenAddresses("listen-metrics-urls")
 	name := "advertise-client-urls"
 	if !s.changed(name) {
 		name = "listen-client-urls"
 	}
+	var firstPort int
 	for _, e := range s.endpoints(name) {
-		if e.port == 0 {
+		if e.port == 0 && e.socket == "" {
 			s.fail(name, "clients cannot connect to port 0. Choose a port")
 		}
 		if address.Wildcard(e.host) {
 			s.warn("--%s: clients cannot connect to %s, so the node advertises its host name %s", name, e.host, hostname)
 			e.host = hostname
 		}
-		n.EtcdURLs = append(n.EtcdURLs, e.scheme+"://"+e.address())
-		n.EtcdPort = cmp.Or(n.EtcdPort, e.port)
+		n.EtcdURLs = append(n.EtcdURLs, e.url())
+		firstPort = cmp.Or(firstPort, e.port)
+		if e.encrypted() == cfg.TLS.Service { // other nodes and the arakoon command dial this port
+			n.EtcdPort = cmp.Or(n.EtcdPort, e.port)
+		}
 	}
+	n.EtcdPort = cmp.Or(n.EtcdPort, firstPort, placeholderPort)
 	if err := address.CheckURLs(n.EtcdURLs); err != nil {
 		s.fail(name, "%v", err)
 	}
@@ -98,6 +131,11 @@ func (s *settings) translateMembers(cfg *config.Config, hasLog bool) {
 	}
 	self := &cfg.Nodes[0]
 	self.Listen.Messaging = s.listenAddresses("listen-peer-urls")
+	for _, e := range s.endpoints("listen-peer-urls") {
+		if e.encrypted() != (self.TLSCert != "") {
+			s.fail("listen-peer-urls", "http and https cannot be mixed. Use one scheme for all peers")
+		}
+	}
 	if len(self.IPs) == 0 && len(cfg.Nodes) > 1 && !hasLog {
 		s.fail(cluster, "the list lacks this node. Add %s, or correct --name", self.Name)
 	}

@@ -122,6 +122,7 @@ func (c *Changer) survey(ctx context.Context) error {
 		c.master = new(*c.master)
 		c.master.AdminPort = m.AdminPort
 		c.master.AdminIP = m.AdminIP
+		c.master.EtcdPort = m.EtcdPort // with etcd's flags, it shows that the admin port is not on loopback
 	}
 	return nil
 }

@@ -117,6 +117,23 @@ func ClusterOf(n *config.Node) core.Incarnation {
 	return recovery.ClusterOf(files)
 }
 
+// IsOnlyMember reports whether the files of the stopped node n show that its cluster has no other member.
+func IsOnlyMember(n *config.Node, clusterID string) bool {
+	var dirs Directories
+	defer dirs.Close()
+	files, err := dirs.Node(n)
+	if err != nil {
+		return false
+	}
+	plan, err := recovery.Examine(recovery.Options{ClusterID: clusterID, Sources: []recovery.Source{{Files: files}},
+		Survivor: core.Member{Name: n.Name}})
+	if err != nil {
+		return false
+	}
+	defer plan.Close()
+	return len(plan.Members) == 1
+}
+
 // Find opens the files of one node, which may be in root or in directories below it. The store file
 // must be named after one of the given nodes, be the only other file that ends in .db, or be head.db.
 func (d *Directories) Find(root string, nodes []string) (replica.Files, error) {

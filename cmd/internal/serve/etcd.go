@@ -2,6 +2,7 @@ package serve
 
 import (
 	"context"
+	"slices"
 
 	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/etcd"
@@ -34,11 +35,11 @@ func (r *runningNode) announceLikeEtcd() {
 		return // the node has stopped
 	}
 	r.log.Info("ready to serve client requests")
-	message := "serving client traffic insecurely; this is strongly discouraged!"
-	if r.file.TLS.Service {
-		message = "serving client traffic securely"
-	}
 	for _, address := range r.section.Listen.Etcd {
+		message := "serving client traffic securely"
+		if slices.Contains(r.file.TLS.Plaintext, address) {
+			message = "serving client traffic insecurely; this is strongly discouraged!"
+		}
 		r.log.Info(message, "address", address)
 	}
 }

@@ -319,7 +319,9 @@ func serve(a *term.App, r *runningNode, signals <-chan os.Signal) error {
 				continue
 			}
 			stopping()
-			fmt.Fprintln(a.Stdout, "got "+signalName(s))
+			if o.Etcd == nil { // the output of etcd is only JSON
+				fmt.Fprintln(a.Stdout, "got "+signalName(s))
+			}
 			if err := stop(r.node.Stop, signals); err != nil {
 				log.Fatal("node did not stop cleanly", "reason", err)
 				return err

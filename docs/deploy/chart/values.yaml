@@ -24,6 +24,24 @@ topologyKey: kubernetes.io/hostname
 nodeSelector: {}
 tolerations: []
 
+# These values apply to the pods of the nodes and of the jobs.
+podAnnotations: {}
+priorityClassName: ""
+# An existing service account. The two jobs that create the certificates and the marker have their own.
+serviceAccountName: ""
+# Set a field to null to remove it. OpenShift assigns runAsUser, runAsGroup and fsGroup itself.
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 65532
+  runAsGroup: 65532
+  fsGroup: 65532
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+
 # The certificates cover the names of the etcd Service in clusterDomain, and all clientHosts. Renew the
 # certificates after changing these values.
 clusterDomain: cluster.local

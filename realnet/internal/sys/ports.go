@@ -154,3 +154,15 @@ func ReservePort() (port int, release func(), err error) {
 	}
 	return addr.(*syscall.SockaddrInet4).Port, release, nil
 }
+
+// ListenOnSocket listens on a Unix socket. It replaces the socket of a process that has died, but no other file.
+func ListenOnSocket(path string) (net.Listener, error) {
+	conn, err := net.Dial("unix", path)
+	if err == nil {
+		_ = conn.Close() // Listen reports that the socket is in use
+	} else if info, statErr := os.Lstat(path); statErr == nil && info.Mode().Type() == os.ModeSocket &&
+		errors.Is(err, syscall.ECONNREFUSED) {
+		_ = os.Remove(path) // if this fails, so does Listen
+	}
+	return net.Listen("unix", path)
+}

@@ -82,11 +82,11 @@ func (p *Port) serverConfig(b *certs.Bundle, conn *Conn) *tls.Config {
 	}
 	c.VerifyConnection = func(s tls.ConnectionState) error {
 		conn.Identity, conn.Unverified = b.Identify(s.PeerCertificates)
-		if p.cfg.IsNode != nil && !p.cfg.IsNode(conn.Identity.Name) {
-			conn.Identity.Node = false
+		if p.cfg.IsNode != nil && conn.Identity.Verified {
+			conn.Identity.Node = p.cfg.IsNode(conn.Identity)
 		}
 		if id := conn.Identity; id.Verified {
-			conn.Certificate.Key = command.FingerprintsOf(id.Key)
+			conn.Certificate.Key = command.FingerprintsOf(id.Leaf.RawSubjectPublicKeyInfo)
 			conn.Certificate.Issuers = command.FingerprintsOf(id.Issuers...)
 		}
 		if err := conn.CheckRevoked(); err != nil {

@@ -43,8 +43,8 @@ type Config struct {
 	// Revoked returns an error if the valid certificate of a connection must be refused. It is called for
 	// every write, and may be nil. Call Port.CloseRevoked when its results change.
 	Revoked func(*Conn) error
-	// IsNode, if not nil, limits the names whose certificates identify a node.
-	IsNode func(name string) bool
+	// IsNode, if not nil, decides instead of the key usages whether a verified certificate identifies a node.
+	IsNode func(certs.Identity) bool
 }
 
 // A Port holds the TLS settings, handshake limits and statistics of one port, which may listen on

@@ -23,13 +23,18 @@ enableServiceLinks: false
 imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
 nodeSelector: {{ toJson .Values.nodeSelector }}
 tolerations: {{ toJson .Values.tolerations }}
-securityContext:
-  runAsNonRoot: true
-  runAsUser: 65532
-  runAsGroup: 65532
-  fsGroup: 65532
-  fsGroupChangePolicy: OnRootMismatch
-  seccompProfile: {type: RuntimeDefault}
+securityContext: {{ toJson .Values.podSecurityContext }}
+{{- with .Values.priorityClassName }}
+priorityClassName: {{ quote . }}
+{{- end }}
+{{- end }}
+
+{{/* The service account of the pods that do not use the Kubernetes API. */}}
+{{- define "arakoon.account" -}}
+automountServiceAccountToken: false
+{{- with .Values.serviceAccountName }}
+serviceAccountName: {{ quote . }}
+{{- end }}
 {{- end }}
 
 {{/*
@@ -41,10 +46,7 @@ dictionary for a pod that needs no access to the backups. The caller may append 
 name: arakoon
 image: {{ required "set image to the release image in your registry" (first .).Values.image | quote }}
 terminationMessagePolicy: FallbackToLogsOnError
-securityContext:
-  allowPrivilegeEscalation: false
-  readOnlyRootFilesystem: true
-  capabilities: {drop: [ALL]}
+securityContext: {{ toJson (first .).Values.securityContext }}
 {{- with $backup.credentialsSecret }}
 envFrom:
   - secretRef: {name: {{ quote . }}}

@@ -35,13 +35,14 @@ spec:
   template:
     metadata:
       labels: {app.kubernetes.io/name: arakoon-job, app.kubernetes.io/instance: {{ quote $.Release.Name }}}
+      annotations: {{ toJson $.Values.podAnnotations }}
     spec:
       {{- include "arakoon.pod" $ | nindent 6 }}
       restartPolicy: Never
       {{- if list "certificates" "bootstrap" | has $job }}
       serviceAccountName: {{ $name }}-install
       {{- else }}
-      automountServiceAccountToken: false
+      {{- include "arakoon.account" $ | nindent 6 }}
       {{- end }}
       containers:
         {{- if eq $job "restore" }}

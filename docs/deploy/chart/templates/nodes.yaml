@@ -15,11 +15,14 @@ spec:
     metadata:
       labels: {{ include "arakoon.selector" . }}
       annotations:
+        {{- range $key, $value := omit .Values.podAnnotations "checksum/config" }}
+        {{ quote $key }}: {{ quote $value }}
+        {{- end }}
         # A changed option restarts the pods. Scaling does not, because nodes learn the members from the log.
         checksum/config: {{ include "arakoon.ini" (list . 1) | sha256sum | quote }}
     spec:
       {{- include "arakoon.pod" . | nindent 6 }}
-      automountServiceAccountToken: false
+      {{- include "arakoon.account" . | nindent 6 }}
       {{- with .Values.topologyKey }}
       affinity:
         podAntiAffinity:
