@@ -19,8 +19,9 @@ type EtcdTLS struct {
 	Plaintext []string
 	// PeerRule, if not nil, replaces the rule that the certificate of a peer must name that peer.
 	PeerRule *certs.PeerRule
-	// PeerClientPaths, if it has a certificate, is used for outgoing connections to peers.
-	PeerClientPaths certs.Paths
+	// PeerClientPaths and ServiceClientPaths, if they have a certificate, are used for outgoing connections to
+	// messaging ports and to client ports.
+	PeerClientPaths, ServiceClientPaths certs.Paths
 }
 
 // TLS holds the TLS options from the [global] section. Each node's own certificate is configured in

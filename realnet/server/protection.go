@@ -69,11 +69,12 @@ func (c *Config) tlsPorts() int {
 
 // protection holds a node's TLS state and produces its security warnings.
 type protection struct {
-	cfg     *Config
-	files   *certs.Files // of the messaging port, or nil if that port uses plaintext
-	dialing *certs.Files // for connections to peers, or nil if they use plaintext
-	service *certs.Files // of the other ports, or nil if TLS is disabled
-	ports   map[string]*tlslistener.Port
+	cfg      *Config
+	files    *certs.Files // of the messaging port, or nil if that port uses plaintext
+	dialing  *certs.Files // for connections to peers, or nil if they use plaintext
+	service  *certs.Files // of the other ports, or nil if TLS is disabled
+	querying *certs.Files // for connections to the client ports of other nodes, or nil to use dialing or service
+	ports    map[string]*tlslistener.Port
 
 	certificate atomic.Pointer[certificateState] // nil if TLS is disabled
 	members     atomic.Pointer[core.Membership]
@@ -104,6 +105,9 @@ func openProtection(cfg *Config) (*protection, error) {
 	}
 	if err == nil && cfg.TLS.separate() {
 		p.service, err = certs.Open(cfg.TLS.ServicePaths, "")
+	}
+	if err == nil && cfg.TLS.ServiceClientPaths.Cert != "" {
+		p.querying, err = certs.Open(cfg.TLS.ServiceClientPaths, "")
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrCertificate, err)
@@ -157,7 +161,7 @@ func (p *protection) wrap(ls *listeners, clients *guard.Slots, gate *guard.Gate,
 		AllowPlaintext: !t.Admin, Refusal: admin.TLSRefusal()})
 	if t.separate() && len(ls.metrics) > 0 {
 		wrap(ls.metrics, tlslistener.Config{Name: "metrics", Slots: handshakes, Protocol: t.Protocol.Modern(),
-			Mutual: t.ValidateService, Refusal: admin.TLSRefusal()})
+			Mutual: t.ServicePaths.CA != "", Refusal: admin.TLSRefusal()})
 	}
 	if t.Service {
 		wrap(ls.client, tlslistener.Config{Name: "client", Slots: handshakes, Protocol: t.Protocol, Mutual: t.ValidateService, Refusal: native.TLSRefusal()})
@@ -275,7 +279,7 @@ func (p *protection) clientDialer() certs.Dialer {
 	for _, n := range p.cfg.Nodes {
 		hosts = append(hosts, n.IPs...)
 	}
-	files := p.service
+	files := cmp.Or(p.querying, p.service)
 	if p.dialing != nil && (p.sharesCAs() || t.ServicePaths.CA == "") {
 		files = p.dialing
 	}
@@ -375,7 +379,7 @@ const (
 // otherwise.
 func (p *protection) unencrypted() string {
 	switch t := &p.cfg.TLS; {
-	case p.service == nil:
+	case p.files == nil && !t.Service:
 		return warnPlaintext
 	case p.files == nil:
 		return warnPlaintextPeers
@@ -385,15 +389,13 @@ func (p *protection) unencrypted() string {
 		return warnTLSOptional
 	case !t.Service:
 		return warnPlaintextClients
-	case p.hasExposedURL():
-		return warnPlaintextURL
 	}
 	return ""
 }
 
 // hasExposedURL reports whether other machines can reach a client URL that uses no TLS although another one does.
 func (p *protection) hasExposedURL() bool {
-	return slices.ContainsFunc(p.cfg.Nodes[p.cfg.self()].Listen.Etcd, func(a string) bool {
+	return p.cfg.TLS.Service && slices.ContainsFunc(p.cfg.Nodes[p.cfg.self()].Listen.Etcd, func(a string) bool {
 		return slices.Contains(p.cfg.TLS.Plaintext, a) && !address.LocalOnly(a)
 	})
 }
@@ -417,6 +419,9 @@ func (p *protection) describe(policy *auth.Policy, pending bool) clusterinfo.Pro
 	d := clusterinfo.Protection{HasUsers: !open, Open: []string{}, Warnings: []string{}, Plaintext: []string{}}
 	if text := p.unencrypted(); text != "" {
 		d.Open = append(d.Open, text)
+	}
+	if p.hasExposedURL() {
+		d.Open = append(d.Open, warnPlaintextURL)
 	}
 	if p.exposesPasswords(policy) {
 		d.Open = append(d.Open, warnPlaintextPasswords)

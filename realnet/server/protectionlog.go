@@ -26,6 +26,9 @@ func (s *Server) watchProtection() {
 	if text := p.unencrypted(); text != "" {
 		l.log.Warn(text)
 	}
+	if p.hasExposedURL() {
+		l.log.Warn(warnPlaintextURL)
+	}
 	tick := time.NewTicker(certs.RereadEvery / 4)
 	defer tick.Stop()
 	for {

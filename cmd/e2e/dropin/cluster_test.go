@@ -238,6 +238,13 @@ func TestEtcdRefusesOurDirectory(t *testing.T) {
 	}
 }
 
+func TestALinkToEtcdsMissingVolumeIsRefused(t *testing.T) {
+	m := newMembers(t, 1, "http", "http")[0]
+	require.NoError(t, os.Mkdir(m.dir, 0o700))
+	require.NoError(t, os.Symlink("unmounted/member", filepath.Join(m.dir, "member")))
+	m.requireRefusal("may hold data of etcd")
+}
+
 func TestOnlyASingleMemberKeepsItsStoredName(t *testing.T) {
 	for _, size := range []int{1, 2} {
 		all := newMembers(t, size, "http", "http")
@@ -311,6 +318,7 @@ func restoreAndWait(all []*member, snapshot string) {
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "cluster.ini"), []byte(file), 0o644))
 	_, err = harness.Output(dir, harness.Binary(t), "restore", snapshot, "--config", "cluster.ini", "--node", first.name, "--no-users")
 	require.NoError(t, err)
+	require.FileExists(t, filepath.Join(dir, first.name, "member"))
 
 	first.launch()
 	require.NoError(t, first.process.Poll(t.Context(), timeout, func() error {

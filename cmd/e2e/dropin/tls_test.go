@@ -169,7 +169,8 @@ func TestPeersMayShareCertificatesOfTheirOwnCA(t *testing.T) {
 	caller := certificate(t, peerCA, "etcd-peer", "clientAuth")
 	all := newMembers(t, 3, "https", "https")
 	for _, m := range all {
-		m.setCertificate("", certificate(t, clientCA, "etcd-server", bothUsages))
+		m.setCertificate("", certificate(t, clientCA, "etcd-server", "serverAuth"))
+		m.setCertificate("CLIENT_", certificate(t, clientCA, "etcd-client", "clientAuth"))
 		m.setCertificate("PEER_", certificate(t, peerCA, "etcd-peer", "serverAuth"))
 		m.setCertificate("PEER_CLIENT_", caller)
 		m.set("TRUSTED_CA_FILE="+clientCA+".crt", "PEER_TRUSTED_CA_FILE="+peerCA+".crt")
@@ -205,6 +206,7 @@ func TestPeersMayShareCertificatesOfTheirOwnCA(t *testing.T) {
 	m.moveMaster("m2")
 	require.Contains(t, m.arakoon("status"), "healthy")
 	require.NotContains(t, all[1].log(), "will refuse this node's certificate")
+	require.NotContains(t, all[1].log(), "wrong key usage")
 }
 
 func TestSelfSignedCertificatesEncryptAndAreKept(t *testing.T) {
@@ -222,6 +224,20 @@ func TestSelfSignedCertificatesEncryptAndAreKept(t *testing.T) {
 	m.etcdctl("put", "key", "value", "--cacert", own)
 	require.Contains(t, m.log(), "peers are not authenticated")
 	require.NotContains(t, m.log(), "ignored a client certificate")
+}
+
+func TestOnlyTheMetricsMayUseTLS(t *testing.T) {
+	ca := certificate(t, "", "ca", "")
+	own := certificate(t, ca, "etcd", bothUsages)
+	m := newMembers(t, 1, "http", "http")[0]
+	url := strings.Replace(m.metricsURL, "http", "https", 1)
+	m.setCertificate("", own)
+	m.set("LISTEN_METRICS_URLS="+url, "TRUSTED_CA_FILE="+ca+".crt")
+	start(m)
+	m.etcdctl("put", "key", "value")
+	m.arakoon("status")
+	require.Empty(t, httpStatus("--cacert", ca+".crt", url+"/metrics"))
+	require.Equal(t, "200", httpStatus("--cacert", ca+".crt", "--cert", own+".crt", "--key", own+".key", url+"/metrics"))
 }
 
 func TestEachClientURLHasItsOwnScheme(t *testing.T) {

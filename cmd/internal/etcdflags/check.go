@@ -4,13 +4,10 @@ import (
 	"cmp"
 	"crypto/tls"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"net/http"
 	"os"
-	"path/filepath"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -18,7 +15,6 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/internal/offline"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/config"
-	"github.com/openvstorage/arakoon-go/realnet/safepath"
 )
 
 // keepStoredName gives the only member of a cluster the name in its log. A Deployment passes the name of its pod, which
@@ -34,23 +30,6 @@ func (s *settings) keepStoredName(cfg *config.Config, stored string) {
 		s.warn("--name is %s, but the node keeps the name %s, which is in its files", n.Name, stored)
 		*n = owner
 	}
-}
-
-// memberFileText is the content of the file that takes the place of etcd's directory "member".
-const memberFileText = `This directory holds the data of Arakoon, which etcd cannot read. This file makes etcd refuse to start,
-because it would otherwise serve an empty store. See docs/guides/etcd-binary.md for the way back to etcd.
-`
-
-// lockOutEtcd makes etcd fail on a data directory that server.RefuseEtcdDir has accepted.
-func lockOutEtcd(dir string) error {
-	path := filepath.Join(dir, "member")
-	if info, err := os.Lstat(path); err == nil && info.Mode().IsRegular() {
-		return nil
-	}
-	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) { // a script may have created it empty
-		return fmt.Errorf("%w. Next: move it away, because the name is needed for a file that keeps etcd out", err)
-	}
-	return safepath.WriteFile(path, []byte(memberFileText), 0o644)
 }
 
 // probeConfig returns the TLS configuration for connecting to the peer URLs, or nil if they use plaintext.

@@ -77,13 +77,17 @@ func prepare(s *settings) (*config.Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	return cfg, s.createFiles()
+	return cfg, s.createFiles(m.clusterID != "")
 }
 
-func (s *settings) createFiles() error {
-	err := cmp.Or(safepath.MkdirAll(s.dataDir(), 0o700), safepath.MkdirAll(s.tlogDir(), 0o700))
-	if err == nil {
-		err = lockOutEtcd(s.dataDir())
+func (s *settings) createFiles(hasLog bool) error {
+	if err := cmp.Or(safepath.MkdirAll(s.dataDir(), 0o700), safepath.MkdirAll(s.tlogDir(), 0o700)); err != nil {
+		return err
+	}
+	created, err := offline.LockOutEtcd(s.dataDir())
+	if created && hasLog {
+		s.warn("the node keeps its data although %s/member was missing. Unlike with etcd, only removing the whole "+
+			"directory empties a member", s.dataDir())
 	}
 	for i := 0; err == nil && i < len(s.selfSigned); i++ {
 		err = s.selfSigned[i].create()

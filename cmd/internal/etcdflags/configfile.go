@@ -28,8 +28,13 @@ func readFile(path string) (*settings, error) {
 	if err != nil {
 		return nil, err
 	}
+	var document yaml.Node
 	var keys map[string]yaml.Node
-	if err := yaml.Unmarshal(text, &keys); err != nil {
+	if err = yaml.Unmarshal(text, &document); err == nil {
+		normalize(&document)
+		err = document.Decode(&keys)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	if len(keys) == 0 { // a file that was cut off must not start an empty node with the defaults
@@ -65,6 +70,26 @@ func readFile(path string) (*settings, error) {
 	return s, nil
 }
 
+// normalize makes the keys below node lower case, and keeps only the last value of a repeated key, as etcd does. A
+// restriction such as "trusted-CA-file" would otherwise be ignored.
+func normalize(node *yaml.Node) {
+	for _, child := range node.Content {
+		normalize(child)
+	}
+	if node.Kind != yaml.MappingNode {
+		return
+	}
+	seen := map[string]bool{}
+	for i := len(node.Content) - 2; i >= 0; i -= 2 {
+		key := node.Content[i]
+		key.Value = strings.ToLower(key.Value)
+		if seen[key.Value] {
+			node.Content = slices.Delete(node.Content, i, i+2)
+		}
+		seen[key.Value] = true
+	}
+}
+
 // securityFlag returns the name of the flag for a key in a section for TLS, or "" if there is none.
 func securityFlag(prefix, key string) string {
 	name, known := securityKeys[key]
@@ -81,6 +106,9 @@ func securityFlag(prefix, key string) string {
 // setFromFile sets the named flag to the value of a key. A list becomes a comma-separated value.
 func (s *settings) setFromFile(name, key string, node *yaml.Node) error {
 	f := s.flags.Lookup(name)
+	if node.Alias != nil {
+		node = node.Alias
+	}
 	var values []string
 	var err error
 	switch {
@@ -95,6 +123,11 @@ func (s *settings) setFromFile(name, key string, node *yaml.Node) error {
 		values = []string{strconv.FormatBool(on)}
 	case node.Kind == yaml.SequenceNode:
 		err = node.Decode(&values)
+		s.lists[name] = values
+	case node.ShortTag() == "!!float" && strings.Contains(node.Value, "e+"): // Helm prints large integers like this
+		var number float64
+		err = node.Decode(&number)
+		values = []string{strconv.FormatFloat(number, 'f', -1, 64)}
 	default:
 		values = make([]string, 1)
 		err = node.Decode(&values[0])

@@ -123,7 +123,9 @@ func translatedFile(t *testing.T, text, line string) (*config.Config, string, er
 
 func TestAFileMeansTheSameAsItsFlagsAndReplacesTheCommandLine(t *testing.T) {
 	got, warnings, err := translatedFile(t, `
+name: first
 name: 1.10
+quota-backend-bytes: 8.589934592e+09
 listen-client-urls: https://a:1
 listen-peer-urls: https://a:2
 log-outputs: [stdout, file]
@@ -136,10 +138,11 @@ client-cert-auth: true
 unknown: {a: b}
 client-transport-security: {cert-file: c, key-file: k}
 peer-transport-security:
-  {cert-file: p, key-file: q, trusted-ca-file: ca, client-cert-auth: yes, allowed-cn: [x, y], allowed-hostname: }
+  {cert-file: p, key-file: q, trusted-CA-file: ca, client-cert-auth: yes, allowed-cn: [x, y], allowed-hostname: }
 `, "--data-dir other")
 	require.NoError(t, err)
-	want, _, err := translated(t, "--name 1.10 --listen-client-urls https://a:1 --listen-peer-urls https://a:2 "+
+	want, _, err := translated(t, "--name 1.10 --quota-backend-bytes 8589934592 "+
+		"--listen-client-urls https://a:1 --listen-peer-urls https://a:2 "+
 		"--log-outputs stdout,file --watch-progress-notify-interval 5s --auto-compaction-retention 1 --cert-file c "+
 		"--key-file k --peer-cert-file p --peer-key-file q --peer-trusted-ca-file ca --peer-cert-allowed-cn x,y")
 	require.NoError(t, err)
@@ -149,12 +152,21 @@ peer-transport-security:
 	}
 }
 
+func TestAllowedNamesAreKeptWhole(t *testing.T) {
+	const file = "listen-peer-urls: https://a:1\npeer-transport-security: {cert-file: c, key-file: k, trusted-ca-file: f, "
+	for value, want := range map[string][]string{`["a b, c", d]`: {"a b, c", "d"}, `"a b,c"`: {"a b", "c"}} {
+		cfg, _, err := translatedFile(t, file+"allowed-cn: "+value+"}", "")
+		require.NoError(t, err)
+		assert.Equal(t, want, cfg.TLS.PeerRule.Names)
+	}
+}
+
 func TestABadFileAndItsUnenforcedRestrictionsAreRefused(t *testing.T) {
 	for text, reason := range map[string]string{
-		"": "empty", "a: [": "etcd.yml", "- name": "etcd.yml", "name: a\nname: b": "already defined",
+		"": "empty", "a: [": "etcd.yml", "- name": "etcd.yml",
 		"name: {a: b}": "etcd.yml:1: name", "force-new-cluster: maybe": "force-new-cluster",
 		"peer-transport-security: on":                        "peer-transport-security",
-		"force-new-cluster: true":                            "cluster recover",
+		"Force-New-Cluster: true":                            "cluster recover",
 		"client-transport-security: {allowed-cn: [a]}":       "client-cert-allowed-cn",
 		"client-transport-security: {allowed-hostname: [a]}": "client-cert-allowed-hostname",
 		"discovery-config: {discovery-token: a}":             "discovery-token",

@@ -17,14 +17,15 @@ import (
 // settings holds the values of etcd's flags, and the messages that reading them has produced.
 type settings struct {
 	flags      *flag.FlagSet
-	selfSigned []selfSigned // certificates that must be created
+	lists      map[string][]string // the elements of each list in a configuration file
+	selfSigned []selfSigned        // certificates that must be created
 	warnings   []string
 	err        error // the first error
 }
 
 // newSettings returns the defaults of all flags.
 func newSettings() *settings {
-	s := &settings{flags: flag.NewFlagSet("etcd", flag.ContinueOnError)}
+	s := &settings{flags: flag.NewFlagSet("etcd", flag.ContinueOnError), lists: map[string][]string{}}
 	s.flags.SetOutput(io.Discard)
 	for _, g := range groups {
 		for word := range strings.FieldsSeq(g.flags) {
@@ -110,6 +111,14 @@ func (s *settings) changed(name string) bool { return s.get(name) != s.flags.Loo
 // list returns the elements of a comma-separated value.
 func (s *settings) list(name string) []string {
 	return strings.FieldsFunc(s.get(name), func(r rune) bool { return r == ',' || r == ' ' })
+}
+
+// names is like list, but an element may contain spaces, and in a configuration file commas too.
+func (s *settings) names(name string) []string {
+	if elements, found := s.lists[name]; found {
+		return elements
+	}
+	return strings.FieldsFunc(s.get(name), func(r rune) bool { return r == ',' })
 }
 
 // number returns the value of a numeric flag, or 0 if the flag is not set. A value outside the range that

@@ -28,7 +28,7 @@ var groups = []group{
 	{mapped, "data-dir wal-dir", "The options home and tlog_dir."},
 	{mapped, "config-file", "A YAML file that replaces all other flags and variables."},
 	{mapped, "listen-client-urls=http://localhost:2379 listen-client-http-urls",
-		"Each URL serves gRPC, HTTP and the arakoon command. Its scheme is http, https, unix or unixs."},
+		"Each URL serves both gRPC and HTTP. Its scheme is http, https, unix or unixs."},
 	{mapped, "advertise-client-urls", "The option etcd_urls. The host name replaces a wildcard."},
 	{mapped, "listen-peer-urls=http://localhost:2380", "The option messaging_listen."},
 	{mapped, "initial-advertise-peer-urls=http://localhost:2380 initial-cluster",
@@ -38,6 +38,7 @@ var groups = []group{
 	{mapped, "initial-cluster-token=etcd-cluster", "The option cluster_id, for an empty node."},
 	{mapped, "listen-metrics-urls", "Serves only /metrics, /health, /livez and /readyz."},
 	{mapped, "cert-file key-file", "The certificate of the client URLs."},
+	{mapped, "client-cert-file client-key-file", "The certificate with which the node queries other members' client URLs."},
 	{mapped, "trusted-ca-file client-cert-auth=false", "As in etcd, the CA alone makes client certificates mandatory."},
 	{mapped, `peer-cert-file peer-key-file peer-client-cert-file peer-client-key-file peer-trusted-ca-file
 		peer-client-cert-auth=false`, "Peers with certificate files always verify each other."},
@@ -77,7 +78,6 @@ var groups = []group{
 		distributed-tracing-instance-id distributed-tracing-sampling-rate distributed-tracing-service-name`,
 		"The node serves all metrics, and no profiles or traces."},
 	{ignored, "enable-v2=false enable-v2v3 v2-deprecation", "Only the v3 API is served."},
-	{ignored, "client-cert-file client-key-file", "The JSON gateway makes no connections."},
 	{ignored, "bcrypt-cost", "The cost of password hashes is fixed."},
 	{ignored, `proxy-dial-timeout proxy-failure-wait proxy-read-timeout
 		proxy-refresh-interval proxy-write-timeout discovery-cacert discovery-cert discovery-dial-timeout

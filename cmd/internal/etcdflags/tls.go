@@ -17,7 +17,12 @@ var tlsVersions = map[string]uint16{"TLS1.2": tls.VersionTLS12, "TLS1.3": tls.Ve
 // translateTLS sets the TLS options of the cluster and of the local node.
 func (s *settings) translateTLS(cfg *config.Config, hostname string) {
 	clientURLs := s.listenEndpoints("listen-client-urls", "listen-client-http-urls")
+	metricsURLs := s.listenEndpoints("listen-metrics-urls")
 	clients := s.tlsFiles("", "listen-client-urls", clientURLs, hostname)
+	encrypted := clients.Cert != ""
+	if !encrypted && slices.ContainsFunc(metricsURLs, endpoint.encrypted) {
+		clients = s.tlsFiles("", "listen-metrics-urls", metricsURLs, hostname)
+	}
 	peers := s.tlsFiles("peer-", "listen-peer-urls", s.listenEndpoints("listen-peer-urls"), hostname)
 	if s.changed("client-cert-auth") && clients.Cert != "" && clients.CA == "" {
 		s.fail("client-cert-auth", "the CAs of the system are not trusted. Pass --trusted-ca-file")
@@ -25,16 +30,14 @@ func (s *settings) translateTLS(cfg *config.Config, hostname string) {
 	cfg.TLS = config.TLS{
 		CA:              peers.CA,
 		Protocol:        certs.Protocol{MinVersion: choose(s, "tls-min-version", tlsVersions), Suites: s.cipherSuites()},
-		Service:         clients.Cert != "",
-		Admin:           clients.Cert != "",
-		ValidateService: clients.CA != "",
-		EtcdTLS:         config.EtcdTLS{ServicePaths: clients},
+		Service:         encrypted,
+		Admin:           encrypted,
+		ValidateService: encrypted && clients.CA != "",
+		EtcdTLS:         config.EtcdTLS{ServicePaths: clients, ServiceClientPaths: s.clientFiles("", clients)},
 	}
-	for _, e := range slices.Concat(clientURLs, s.listenEndpoints("listen-metrics-urls")) {
+	for _, e := range slices.Concat(clientURLs, metricsURLs) {
 		if !e.encrypted() {
 			cfg.TLS.Plaintext = append(cfg.TLS.Plaintext, e.address())
-		} else if !cfg.TLS.Service {
-			s.fail("listen-metrics-urls", "https uses the certificate of the client URLs. Use https for one of those too")
 		}
 	}
 	if peers.Cert != "" {
@@ -47,19 +50,25 @@ func (s *settings) translatePeerTLS(cfg *config.Config, files certs.Paths) {
 	cfg.Nodes[0].TLSKey = files.Key
 	cfg.TLS.PeerRule = &certs.PeerRule{
 		Unverified: files.CA == "", AnyCaller: s.changed("peer-skip-client-san-verification"),
-		Names: s.list("peer-cert-allowed-cn"), Hosts: s.list("peer-cert-allowed-hostname"),
+		Names: s.names("peer-cert-allowed-cn"), Hosts: s.names("peer-cert-allowed-hostname"),
 	}
 	if files.CA == "" && s.changed("peer-cert-file") {
 		s.fail("peer-trusted-ca-file", "peers with certificate files always verify each other. Pass their CA")
 	}
-	if s.changed("peer-client-cert-file") != s.changed("peer-client-key-file") {
-		s.fail("peer-client-cert-file", "a certificate and its key are required together. Pass --peer-client-key-file too")
+	cfg.TLS.PeerClientPaths = s.clientFiles("peer-", files)
+}
+
+// clientFiles returns the files that replace those of a server for outgoing connections, or none.
+func (s *settings) clientFiles(prefix string, server certs.Paths) certs.Paths {
+	files := certs.Paths{CA: server.CA, Cert: s.get(prefix + "client-cert-file"), Key: s.get(prefix + "client-key-file")}
+	if (files.Cert == "") != (files.Key == "") {
+		s.fail(prefix+"client-cert-file", "a certificate and its key are required together. Pass --%sclient-key-file too",
+			prefix)
 	}
-	if files.CA != "" && s.changed("peer-client-cert-file") {
-		cfg.TLS.PeerClientPaths = certs.Paths{
-			CA: files.CA, Cert: s.get("peer-client-cert-file"), Key: s.get("peer-client-key-file"),
-		}
+	if files.CA == "" || files.Cert == "" {
+		return certs.Paths{}
 	}
+	return files
 }
 
 // restrictions lists the flags that refuse callers without the right certificate, by the prefix of the other flags.

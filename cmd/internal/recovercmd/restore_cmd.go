@@ -273,6 +273,11 @@ func (r *restoreRun) run(ctx context.Context, files replica.Files) (err error) {
 	if err := r.permit(ctx); err != nil {
 		return err
 	}
+	if r.node.EtcdPort != 0 { // etcd may still be installed on this machine
+		if _, err := offline.LockOutEtcd(r.node.Home); err != nil {
+			return err
+		}
+	}
 	r.result, err = r.restore.Commit(time.Now(), fillRandom)
 	return err
 }
