@@ -12,9 +12,10 @@
 //
 // # Reading order
 //
-//	waiting.go  why a node cannot take part in its cluster
-//	errors.go   the errors of requests
-//	members.go  refused and delayed changes of membership, and nodes without a vote
-//	damage.go   damaged and unreadable files
-//	clock.go    a clock that differs from the time of the log
+//	waiting.go    why a node cannot take part in its cluster
+//	errors.go     the errors of requests
+//	members.go    refused and delayed changes of membership, and nodes without a vote
+//	damage.go     damaged and unreadable files
+//	clock.go      a clock that differs from the time of the log
+//	etcdflags.go  the steps that differ for a node that was started with etcd's flags
 package advice

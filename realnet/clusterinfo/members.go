@@ -115,3 +115,7 @@ func (m *Member) Addresses() []string {
 	}
 	return address.Join(slices.DeleteFunc(slices.Clone(m.IPs), address.Wildcard), m.ClientPort)
 }
+
+// UsesEtcdFlags reports whether the member was started with etcd's flags. Only such a member serves admin requests
+// on its client port, because a configuration file must give the two ports different numbers.
+func (m *Member) UsesEtcdFlags() bool { return m.AdminPort != 0 && m.AdminPort == m.ClientPort }

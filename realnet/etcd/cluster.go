@@ -48,7 +48,7 @@ func (s *Server) Status(ctx context.Context, _ *pb.StatusRequest) (*pb.StatusRes
 	if !s.followsMaster() {
 		response.Errors = append(response.Errors, rpctypes.ErrNoLeader.Error())
 	}
-	if why := advice.Waiting(&st); why != "" {
+	if why := s.advise(advice.Waiting(&st)); why != "" {
 		response.Errors = append(response.Errors, why)
 	}
 	return response, nil
@@ -73,7 +73,7 @@ func (s *Server) MemberList(ctx context.Context, r *pb.MemberListRequest) (*pb.M
 // Alarms cannot be activated by clients, and deactivating one has no effect.
 func (s *Server) Alarm(ctx context.Context, r *pb.AlarmRequest) (*pb.AlarmResponse, error) {
 	if r.Action == pb.AlarmRequest_ACTIVATE {
-		return nil, unsupported(activateAlarm)
+		return nil, s.unsupported(activateAlarm)
 	}
 	response := &pb.AlarmResponse{Header: s.localHeader(ctx)}
 	add := func(member string, alarm pb.AlarmType, active bool) {
@@ -143,4 +143,12 @@ func checksum(sum uint32, e mvcc.Entry) uint32 {
 		head = binary.AppendVarint(head, n)
 	}
 	return crc32.Update(crc32.Update(sum, crc32.IEEETable, head), crc32.IEEETable, e.Value)
+}
+
+// advise adapts the next step in a text to the way in which the node was started.
+func (s *Server) advise(text string) string {
+	if s.cfg.EtcdFlags {
+		return advice.ForEtcdFlags(text)
+	}
+	return text
 }

@@ -105,7 +105,7 @@ func (s *Server) clientError(method string, err error) error {
 	case s.cfg.EnableEtcd && errors.Is(err, errFeatureOff):
 		return errEnabling
 	case status.Code(err) == codes.Unimplemented && !strings.HasPrefix(status.Convert(err).Message(), "arakoon: "):
-		return unsupported(method)
+		return s.unsupported(method)
 	default:
 		return err
 	}

@@ -48,8 +48,9 @@ const (
 
 // unsupported returns the error for a call that this server does not implement. method is the full
 // name that the client sent, and may be arbitrary text.
-func unsupported(method string) error {
+func (s *Server) unsupported(method string) error {
 	if next, known := alternatives[method]; known {
+		next = s.advise(next)
 		return status.Errorf(codes.Unimplemented, "arakoon: %s is not supported. Next: %s", path.Base(method), next)
 	}
 	return status.Errorf(codes.Unimplemented, "arakoon: the method %.200q is unknown. Next: use a call of the API of etcd %s", method, Version)

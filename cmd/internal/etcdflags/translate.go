@@ -39,7 +39,7 @@ func (s *settings) translate(m machine) (*config.Config, error) {
 	s.reportUnmapped()
 	lease := s.number("election-timeout", config.RangeOf("lease_period_ms"))
 	cfg := &config.Config{
-		File:      "FILE", // a placeholder in the advice to run commands that need a file
+		File:      "FILE", // a placeholder, which advice.ForEtcdFlags replaces
 		ClusterID: cmp.Or(m.clusterID, s.get("initial-cluster-token")),
 		Settings: config.Settings{
 			ExplicitBootstrap: choose(s, "initial-cluster-state", map[string]bool{"new": false, "existing": true}),
@@ -69,6 +69,7 @@ func (s *settings) localNode() config.Node {
 		CrashLogs: []string{filepath.Join(s.dataDir(), s.get("name"))},
 		LogLevel:  choose(s, "log-level", logLevels),
 		NodeSettings: config.NodeSettings{
+			EtcdFlags:    true,
 			EtcdProgress: s.duration("watch-progress-notify-interval", "", 100*time.Millisecond, time.Hour),
 			Reporting:    config.Off,
 		},

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
@@ -38,6 +39,9 @@ func Open(n *config.Node, o Options) (*Log, error) {
 		return nil, err
 	}
 	options := &slog.HandlerOptions{Level: slog.Level(math.MinInt), ReplaceAttr: logAttr}
+	if n.EtcdFlags {
+		options.ReplaceAttr = etcdFlagsAttr
+	}
 	var out slog.Handler = slog.NewJSONHandler(sinks, options)
 	if o.Arakoon {
 		out = newArakoonHandler(sinks)
@@ -99,6 +103,14 @@ func logAttr(groups []string, at slog.Attr) slog.Attr {
 		}
 	}
 	return at
+}
+
+// etcdFlagsAttr is like logAttr, and also adapts advice to a node that was started with etcd's flags.
+func etcdFlagsAttr(groups []string, at slog.Attr) slog.Attr {
+	if at.Key == slog.MessageKey || at.Key == "reason" || at.Key == "next" {
+		return slog.String(at.Key, advice.ForEtcdFlags(at.Value.String()))
+	}
+	return logAttr(groups, at)
 }
 
 // LevelName returns the name of a level as it is written in the configuration file.

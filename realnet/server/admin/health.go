@@ -207,7 +207,7 @@ func (s *Server) Ready(local bool, exclude []string) (all []CheckResult, ok bool
 		if local && !c.local || slices.Contains(exclude, c.name) {
 			continue
 		}
-		v := CheckResult{c.name, c.failing(s, &st)}
+		v := CheckResult{c.name, s.advise(c.failing(s, &st))}
 		ok = ok && v.Failing == ""
 		all = append(all, v)
 	}

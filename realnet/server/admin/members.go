@@ -28,6 +28,11 @@ func (s *Server) membership(st *replica.Status) clusterinfo.Membership {
 			m.Protection.Warnings = append(m.Protection.Warnings, trouble)
 		}
 	}
+	for _, texts := range [][]string{m.Protection.Open, m.Protection.Warnings, m.Health.Problems} {
+		for i, text := range texts {
+			texts[i] = s.advise(text)
+		}
+	}
 	return m
 }
 

@@ -23,7 +23,8 @@ func (s *Server) health(st *replica.Status) *clusterinfo.Health {
 		LostFile: st.Repair.Lost(), Damaged: st.Repair.Damaged() || len(st.Log.Damage) > 0,
 		Repair: advice.Repair(st), RepairStuck: st.Repair.Stuck,
 		Diverged: st.Verdict != core.VerdictNone, Behind: st.Rebuilding || lagFailing(s, st) != "",
-		Hanging: s.hanging(&vitals), TooLarge: s.tooLarge(), Waiting: cmp.Or(s.whyExcluded(st), advice.Waiting(st)),
+		Hanging: s.hanging(&vitals), TooLarge: s.tooLarge(),
+		Waiting:   s.advise(cmp.Or(s.whyExcluded(st), advice.Waiting(st))),
 		Undecided: undecidedInstance(st), Awaited: st.Protocol.Awaited, Waived: st.Protocol.Setting.Waived,
 		Backup: s.backupHealth(&st.Archive), Incidents: incidentKinds(st), Conflicts: st.ConflictingPeers,
 		Clock: advice.Clock(&st.Clock), Loads: publicLoads(vitals.Loads, time.Now()),
@@ -102,4 +103,12 @@ func undecidedInstance(st *replica.Status) uint64 {
 		return 0
 	}
 	return uint64(st.Undecided.Instance)
+}
+
+// advise adapts the next step in a text to the way in which the node was started.
+func (s *Server) advise(text string) string {
+	if s.cfg.EtcdFlags {
+		return advice.ForEtcdFlags(text)
+	}
+	return text
 }

@@ -113,7 +113,7 @@ func (s *Server) BriefPage() StatusPage {
 		LagMS: st.Lag.Milliseconds(), InFlight: st.InFlight, Queued: st.Queued, LeaseLeftMS: st.LeaseLeft.Milliseconds(),
 		LeasePeriodMS: s.cfg.LeasePeriod.Milliseconds(), DiskTimeoutMS: s.cfg.DiskTimeout.Milliseconds(),
 		ConfirmsReads: !st.LeaseReads,
-		Waiting:       cmp.Or(s.whyExcluded(&st), advice.Waiting(&st)), Undecided: undecidedInstance(&st),
+		Waiting:       s.advise(cmp.Or(s.whyExcluded(&st), advice.Waiting(&st))), Undecided: undecidedInstance(&st),
 		Voter: st.Voter, ReadOnly: s.cfg.ReadOnly, Witness: s.cfg.Nodes.Find(s.cfg.Name).Witness,
 		Incarnation: st.Incarnation.String(), Cluster: st.Cluster.String(),
 		Connected: []string{}, Refused: st.Refused, Peers: s.peers.Counters(),

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 )
 
 // Severity indicates how urgent a finding is.
@@ -66,6 +68,12 @@ func (c *Cluster) Findings() []Finding {
 	all = append(all, c.unexplainedChecks(all)...)
 	if len(all) == 0 {
 		return []Finding{c.healthyFinding()}
+	}
+	for i, f := range all {
+		// Advice concerns the first affected node, or else the cluster of the local node.
+		if m := c.Local.Find(cmp.Or(cmp.Or(f.Nodes...), c.Local.Source)); m != nil && m.UsesEtcdFlags() {
+			all[i].Next = advice.ForEtcdFlags(f.Next)
+		}
 	}
 	slices.SortStableFunc(all, func(a, b Finding) int { return cmp.Compare(b.Severity, a.Severity) })
 	return all

@@ -29,7 +29,7 @@ func noMaster(c *Cluster) []Finding {
 	case m.Voters == 0:
 		f.Summary = "There is no master: the cluster has not been bootstrapped, or this node has not joined it yet"
 		_, next := splitNext(c.Local.Health.Waiting)
-		f.Next = cmp.Or(next, "start all nodes in the configuration file")
+		f.Next = cmp.Or(next, "start all nodes of the cluster")
 	case voting < m.Needed:
 		f.Summary = fmt.Sprintf("There is no master: %d of %d voters can vote, and a majority is %d", voting, m.Voters, m.Needed)
 		f.Next = c.majorityAdvice()
