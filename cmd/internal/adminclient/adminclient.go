@@ -22,7 +22,8 @@ import (
 )
 
 // ErrNoAdminPort is returned if the node's section of the configuration file has no admin_port.
-var ErrNoAdminPort = errors.New("this command requires the admin port, but there is no admin_port in the configuration")
+var ErrNoAdminPort = errors.New("this command requires the admin port, but there is no admin_port in the configuration, " +
+	"and the node has reported none. A node reports its admin port once it has joined a cluster")
 
 // ErrLoopbackOnly is returned if the node runs on another machine and its admin port listens only
 // on the loopback interface, which is the default.

@@ -193,7 +193,7 @@ func (j *chartJob) configuredReplicas() (int, error) {
 // matchMembers removes and adds members until they are exactly j.voters. Removals come first, because
 // a node that is still joining blocks other changes, and its pod may be gone.
 func (j *chartJob) matchMembers(ctx context.Context) error {
-	file, nodes, err := membershipConfig(j.App, core.MemberOpAdd, j.voters)
+	file, nodes, err := membershipConfig(j.App, core.MemberOpAdd, j.voters, false)
 	if err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/openvstorage/arakoon-go/cmd/internal/configfile"
 	"github.com/openvstorage/arakoon-go/cmd/internal/connect"
 	"github.com/openvstorage/arakoon-go/cmd/internal/members"
 	"github.com/openvstorage/arakoon-go/cmd/internal/term"
@@ -189,7 +190,7 @@ Such a node does not regain its vote automatically.` + membershipChangeHelp,
 // changeMembers submits the membership request o for each named node in turn, waiting for each
 // change to complete.
 func changeMembers(a *term.App, cmd *cobra.Command, o core.MemberRequest, names []string) error {
-	file, newcomers, err := membershipConfig(a, o.Op, names)
+	file, newcomers, err := membershipConfig(a, o.Op, names, cmd.Flags().Changed("config"))
 	if err != nil {
 		return err
 	}
@@ -246,18 +247,28 @@ func withBatchProgress(err error, done, untouched []string) error {
 
 // membershipConfig returns the configuration for a membership change. If op adds nodes, it also
 // returns their sections of the configuration file.
+//
+// If configGiven is true, --config may accompany --endpoints. The certificates of members with etcd's flags need
+// both, because they are valid for the hosts of the endpoints and not for the names in the file.
 func membershipConfig(
-	a *term.App, op core.MemberOp, names []string,
+	a *term.App, op core.MemberOp, names []string, configGiven bool,
 ) (file *config.Config, newcomers []*config.Node, err error) {
 	if file, err = connect.ClientConfig(a); err != nil || op == core.MemberOpRemove || op == core.MemberOpPromote {
 		return file, nil, err
 	}
-	if file.File == "" {
+	given := *file
+	if configGiven {
+		given.File = a.Flags.Config
+	}
+	if given.File == "" {
 		return nil, nil, term.UsageErrorf(
 			"a new node must have a section in the configuration file: pass --config FILE instead of --endpoints")
 	}
-	if file, err = connect.WithNodeOptions(file); err != nil {
+	if file, err = connect.WithNodeOptions(&given); err != nil {
 		return nil, nil, err
+	}
+	if file.ClusterID != given.ClusterID || !configfile.ShareNode(file, &given) {
+		return nil, nil, term.UsageErrorf("%s has no node of --endpoints: pass the file of that cluster", file.File)
 	}
 	for _, name := range names {
 		n := file.Node(name)

@@ -111,7 +111,8 @@ func uiHome(ctx context.Context, a *term.App, cfg *config.Config, survey *member
 		if _, err := survey.Best(); err != nil && cfg.File == "" {
 			return "", err
 		}
-		return "", term.UsageErrorf("this command needs an admin_port, but no node in the configuration has one")
+		return "", term.UsageErrorf("this command needs an admin_port, but no node in the configuration has one. " +
+			"A node reports its admin port once it has joined a cluster")
 	}
 	candidates := cfg.Names()
 	if len(named) > 0 {

@@ -51,5 +51,6 @@ func SendAdminRequest(ctx context.Context, cfg *config.Config, path string) (nod
 	case len(elsewhere) > 0:
 		return "", fmt.Errorf("%w: %w", client.ErrNoMaster, errors.Join(elsewhere...))
 	}
-	return "", term.UsageErrorf("this command needs an admin_port, but no node in the configuration has one")
+	return "", term.UsageErrorf("this command needs an admin_port, but no node in the configuration has one. " +
+		"A node reports its admin port once it has joined a cluster")
 }

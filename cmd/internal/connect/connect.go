@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"net"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -103,11 +102,7 @@ func givenConfig(a *term.App) (*config.Config, error) {
 // FindCluster returns the configuration of the cluster to connect to. Flags take precedence over
 // environment variables, and both take precedence over files in the default locations.
 func FindCluster(a *term.App) (*config.Config, error) {
-	endpoints := a.Flags.Endpoints
-	if e := os.Getenv(term.EnvEndpoints); len(endpoints) == 0 && a.Flags.Config == "" && e != "" {
-		endpoints = strings.Split(e, ",")
-	}
-	if len(endpoints) > 0 {
+	if endpoints := a.Endpoints(); len(endpoints) > 0 {
 		return FromEndpoints(a.Flags.Cluster, endpoints)
 	}
 	path, err := ClientConfigPath(a)
@@ -138,11 +133,15 @@ func FromEndpoints(cluster string, endpoints []string) (*config.Config, error) {
 			address = e
 		}
 		address, encrypted := strings.CutPrefix(strings.TrimPrefix(address, "http://"), "https://")
+		address = strings.TrimSuffix(address, "/")
 		host, port, ok := splitEndpoint(address)
 		if encrypted {
 			cfg.TLS.Hosts = append(cfg.TLS.Hosts, host)
 		}
 		switch {
+		case strings.HasPrefix(address, "unix://") || strings.HasPrefix(address, "unixs://"):
+			return nil, term.UsageErrorf("--endpoints %q: arakoon cannot connect to a Unix socket, because it "+
+				"reaches every member over TCP. Pass an http or https URL from --listen-client-urls, or use etcdctl", e)
 		case !ok || name == "":
 			return nil, term.UsageErrorf("--endpoints %q: expected HOST:PORT or NODE=HOST:PORT, "+
 				"where PORT is the node's client_port (%d by default)", e, configfile.DefaultPort)

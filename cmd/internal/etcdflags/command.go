@@ -33,6 +33,7 @@ mapped, ignored or refused. The global flags of arakoon do not apply.`,
   arakoon status --endpoints http://127.0.0.1:2379`,
 		DisableFlagParsing: true, // etcd also accepts long flags with one dash
 		RunE: func(c *cobra.Command, args []string) error {
+			a.EtcdFlags = true
 			s, err := parse(args, os.Environ())
 			switch {
 			case errors.Is(err, flag.ErrHelp):

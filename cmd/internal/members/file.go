@@ -40,7 +40,8 @@ func File(cfg *config.Config, ms *clusterinfo.Membership) (string, error) {
 			s.set("etcd_port", when(n.EtcdPort != 0, strconv.Itoa(n.EtcdPort)))
 		}
 		// Use the paths at which "arakoon tls" stores node certificates.
-		if _, ok := s.Lookup("tls_cert"); !ok && cfg.TLS.CA != "" && ms.Protection.Certificate != nil {
+		hasNodeCertificate := cfg.TLS.CA != "" && ms.Protection.Certificate != nil && !ms.Members[i].UsesEtcdFlags()
+		if _, ok := s.Lookup("tls_cert"); !ok && hasNodeCertificate {
 			s.set("tls_cert", filepath.Join(filepath.Dir(cfg.TLS.CA), s.Name+".crt"))
 			s.set("tls_key", filepath.Join(filepath.Dir(cfg.TLS.CA), s.Name+".key"))
 		}
@@ -97,7 +98,7 @@ func member(s *section, m *clusterinfo.Member) *section {
 		s.set("ip", strings.Join(m.IPs, ", "))
 		s.set("client_port", strconv.Itoa(m.ClientPort))
 		s.set("messaging_port", strconv.Itoa(m.MessagingPort))
-		s.set("admin_port", when(m.AdminPort != 0, strconv.Itoa(m.AdminPort)))
+		s.set("admin_port", when(m.AdminPort != 0 && !m.UsesEtcdFlags(), strconv.Itoa(m.AdminPort)))
 		s.set("admin_ip", m.AdminIP)
 	}
 	if m.EtcdPort != 0 {

@@ -30,18 +30,15 @@ that this command would use. The addresses come from the cluster if a node respo
 			if err != nil {
 				return err
 			}
-			if cfg.File == "" {
-				return term.UsageErrorf(
-					"env needs a configuration file, which lists the etcd ports: pass --config FILE")
-			}
 			a.PrintWarnings(survey.Warnings())
-			variables, err := environment(a, survey.Config())
+			cfg = survey.Config()
+			variables, err := environment(a, cfg)
 			if err != nil {
 				return err
 			}
 			if len(etcdEndpoints(cfg)) == 0 {
 				a.PrintWarnings([]string{fmt.Sprintf("no node in %s has an etcd_port, so etcdctl cannot connect",
-					cfg.File)})
+					cmp.Or(cfg.File, "the membership"))})
 			}
 			return printEnvironment(a, variables)
 		},
@@ -69,10 +66,14 @@ func environment(a *term.App, cfg *config.Config) ([]variable, error) {
 		cert = absolute(t.Cert)
 		key = absolute(t.Key)
 	}
+	var cluster string
+	if cfg.File == "" {
+		cluster = cfg.ClusterID
+	}
 	variables := []variable{
 		{term.EnvConfig, absolute(cfg.File)},
-		{term.EnvEndpoints, ""},
-		{term.EnvCluster, ""},
+		{term.EnvEndpoints, strings.Join(a.Endpoints(), ",")},
+		{term.EnvCluster, cluster},
 		// These would override the certificate of any file that is selected with --config later, so
 		// they are set only if the caller has chosen them.
 		{term.EnvCA, absolute(a.Flags.TLS.CA)},

@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"strings"
 	"syscall"
 	"time"
 
@@ -22,6 +23,16 @@ type App struct {
 	// Ctx is cancelled when a termination signal arrives. It is nil if no signal handler is
 	// installed.
 	Ctx context.Context
+	// EtcdFlags is true if this process runs a node that was started with etcd's flags.
+	EtcdFlags bool
+}
+
+// Endpoints returns the value of --endpoints, or else that of ARAKOON_ENDPOINTS unless a configuration file was named.
+func (a *App) Endpoints() []string {
+	if e := os.Getenv(EnvEndpoints); len(a.Flags.Endpoints) == 0 && a.Flags.Config == "" && e != "" {
+		return strings.Split(e, ",")
+	}
+	return a.Flags.Endpoints
 }
 
 // Environment variables that provide defaults for the global flags.

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 )
 
 // usageError reports invalid command-line arguments.
@@ -63,6 +65,12 @@ func (a *App) PrintError(err error, code int) {
 		Next: NextStep(err)}
 	if errors.As(err, new(*usageError)) {
 		report.Next = "arakoon help, or arakoon help COMMAND"
+	}
+	if a.EtcdFlags {
+		report.Message = advice.ForEtcdFlags(report.Message)
+	} else if len(a.Endpoints()) > 0 {
+		report.Hint = advice.EtcdFlagsHint(report.Message)
+		report.Next = strings.Replace(report.Next, unreachableAdvice, unreachableEndpointsAdvice, 1)
 	}
 	if hinted, ok := errors.AsType[*hintedError](err); ok {
 		report.Hint = hinted.hint

@@ -99,6 +99,9 @@ func ExitCode(err error) int {
 // unreachableAdvice is the suggested next step when no node has responded.
 const unreachableAdvice = "check that the nodes are running and that cluster_id, the addresses and client_port in the configuration are correct"
 
+// unreachableEndpointsAdvice replaces unreachableAdvice for a command that uses no configuration file.
+const unreachableEndpointsAdvice = "check that the nodes are running and that --endpoints lists their client addresses"
+
 // isDiskFull reports whether the master rejected an update because its disk is full.
 //
 // The Arakoon protocol has no return code for this case, so isDiskFull matches the error message.
