@@ -35,7 +35,8 @@ var etcdFlagsSteps = [][2]string{
 	{"check ip and messaging_port in its configuration", "check the peer URLs in its --initial-cluster"},
 	{"arakoon cluster recover * --config FILE", "arakoon cluster recover $1 with a file as in " + etcdGuide},
 	{"arakoon config node NAME=HOST, then start the node and run arakoon member add NAME",
-		startExisting + ", and restart the other members with the same longer --initial-cluster"},
+		"start the new member with --initial-cluster-state existing, " +
+			"and restart the others with the same longer --initial-cluster"},
 	{"arakoon config node NAME=HOST, then follow the steps that it prints",
 		"restart the member with its new --initial-advertise-peer-urls"},
 
