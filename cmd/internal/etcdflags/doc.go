@@ -3,13 +3,13 @@
 //
 // # Reading order
 //
-//	table.go      every flag of etcd, and whether it is mapped, ignored or refused
-//	parse.go      reading the command line and the environment
-//	configfile.go reading the YAML file of --config-file
-//	translate.go  the pure translation to a config.Config
-//	urls.go       the part of the translation for members and addresses
-//	tls.go        the part of the translation for TLS
-//	selfsigned.go the certificates of --auto-tls and --peer-auto-tls
-//	check.go      the decisions that depend on files and on the other members
-//	command.go    the command, which passes the result to package serve
+//	table.go       every flag of etcd, and whether it is mapped, ignored or refused
+//	parse.go       reading the command line and the environment
+//	configfile.go  reading the YAML file of --config-file
+//	translate.go   the pure translation to a config.Config
+//	urls.go        the part of the translation for members and addresses
+//	tls.go         the part of the translation for TLS
+//	selfsigned.go  the certificates of --auto-tls and --peer-auto-tls
+//	check.go       the decisions that depend on files and on the other members
+//	command.go     the command, which passes the result to package serve
 package etcdflags

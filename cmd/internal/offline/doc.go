@@ -9,4 +9,5 @@
 //	directories.go  opening the directories of stopped nodes, and closing them together
 //	running.go      detecting a running node
 //	store.go        inspecting a store file
+//	etcd.go         the file that keeps etcd out of a directory
 package offline

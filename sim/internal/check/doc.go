@@ -25,6 +25,7 @@
 // # Reading order
 //
 //	registry.go                     the list of all checks
+//	ignore.go                       the checks that the options no-spec and observable turn off
 //	checker.go                      the state of the checks
 //	events.go                       which checks run at which event
 //	protocol.go, lease.go           messages, protocol actions and the master lease
