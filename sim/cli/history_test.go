@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"regexp"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -22,16 +24,25 @@ type nights struct {
 	history string
 	out     string // files of the latest night
 	from    int
+	// seedFormat turns the small numbers of a test into seeds.
+	seedFormat string
 }
 
-func newNights(t *testing.T) *nights { return &nights{t: t, history: t.TempDir(), from: 1} }
+// newNights returns nights of focused seeds, which start far fewer processes than ordinary ones.
+func newNights(t *testing.T) *nights {
+	return &nights{t: t, history: t.TempDir(), from: 1, seedFormat: "1%013d"}
+}
 
 // fuzz runs two new seeds on each shard. act specifies the failures, as for actWorker.
 func (n *nights) fuzz(act string, flags ...string) {
-	n.t.Setenv(actEnv, act)
+	n.t.Setenv(actEnv, regexp.MustCompile(`\d+`).ReplaceAllStringFunc(act, func(number string) string {
+		seed, _ := strconv.Atoi(number)
+		return fmt.Sprintf(n.seedFormat, seed)
+	}))
 	n.out = n.t.TempDir()
 	for i := range 2 {
-		call(n.t, append([]string{"fuzz", "--profile", "smoke", "--from", fmt.Sprint(n.from), "--seeds", "2",
+		call(n.t, append([]string{"fuzz", "--profile", "smoke", "--from", fmt.Sprintf(n.seedFormat, n.from),
+			"--seeds", "2",
 			"--keep-going", "--shard", fmt.Sprintf("%d/2", i), "--history", n.history, "--out", "",
 			"--json", filepath.Join(n.out, fmt.Sprintf("%d.json", i))}, flags...)...)
 	}
@@ -71,6 +82,7 @@ func (n *nights) files() map[string]string {
 
 func TestHistory_EachNightReportsWhatHasChanged(t *testing.T) {
 	n := newNights(t)
+	n.seedFormat = "%d"
 	n.expect("fail:0", 0, "no failures")
 	n.expect("fail:6", exitSafety, "1 new, 0 still failing, 0 no longer reproduced")
 
@@ -188,6 +200,7 @@ func TestHistory_MustExist(t *testing.T) {
 
 func TestCanary_DecidesTheResultButIsNotCounted(t *testing.T) {
 	n := newNights(t)
+	n.seedFormat = "%d"
 	n.fuzz("fail:0")
 	code, text := n.merge("--require-canary")
 	require.Equal(t, exitCodeUnwrapped, code)

@@ -26,12 +26,12 @@ that this command would use. The addresses come from the cluster if a node respo
   arakoon env -o json`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			cfg, survey, err := connect.Survey(cmd.Context(), a)
+			_, survey, err := connect.Survey(cmd.Context(), a)
 			if err != nil {
 				return err
 			}
 			a.PrintWarnings(survey.Warnings())
-			cfg = survey.Config()
+			cfg := survey.Config()
 			variables, err := environment(a, cfg)
 			if err != nil {
 				return err
