@@ -100,7 +100,8 @@ type Recovery struct {
 	// or of Voters, has joined it.
 	Alone bool
 	// Voters, if not empty, replaces the old membership. The new cluster then takes its members and
-	// their addresses from this list only. IDs and incarnations are ignored.
+	// their addresses from this list only. Member.ID and Member.Incarnation are ignored, and Member.EtcdID is
+	// kept, also for the survivor.
 	Voters []Member
 	// Abandoned lists further clusters that the new one replaces, although it keeps nothing of their
 	// branches. They were recovered from the old cluster or from one of its ancestors. A clone
@@ -116,7 +117,7 @@ var ErrMembershipTooLarge = fmt.Errorf("core: a cluster is limited to %d members
 // survivor's log and state machine must both start with that Setting.
 //
 // The other members of the old cluster become learners. The master promotes the former voters
-// among them as they catch up.
+// among them as they catch up. Reservations are dropped.
 func (r *Recovery) Found() (*Genesis, []byte, error) {
 	s, err := DecodeSetting(r.Setting)
 	switch {
@@ -163,10 +164,11 @@ func (r *Recovery) membership(old Membership) Membership {
 	survivor.ID = old.LastID + 1
 	if before := old.Find(survivor.Name); before != nil {
 		survivor.Datacentre = cmp.Or(survivor.Datacentre, before.Datacentre)
+		survivor.EtcdID = cmp.Or(survivor.EtcdID, before.EtcdID)
 	}
 	m := Membership{Cluster: r.Cluster, Instance: r.Start, Voters: []Member{survivor}, LastID: survivor.ID}
 	for _, v := range withoutMember(slices.Concat(old.Voters, old.Learners), survivor.Name) {
-		learner := Member{Name: v.Name, Datacentre: v.Datacentre, Witness: v.Witness}
+		learner := Member{Name: v.Name, Datacentre: v.Datacentre, Witness: v.Witness, EtcdID: v.EtcdID, WantsVote: v.WantsVote}
 		if !r.Clone || len(r.Voters) > 0 {
 			learner.Address = v.Address
 		}

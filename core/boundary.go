@@ -31,6 +31,7 @@ type members struct {
 	resumedBallot Ballot // ballot in which the master seeks re-election after a change of voters
 	reportAt      Time   // when to send the next progress report to the master
 	removal       removalNotice
+	replies       []MemberReply // last responses to the most recent calls, oldest first
 }
 
 // Membership returns the membership as of this node's commit index. It returns the zero Membership

@@ -224,6 +224,10 @@ func appendMessage(dst []byte, msg Message) []byte {
 		return appendConfirm(dst, (*Confirm)(m))
 	case *Renewed:
 		return appendUint64(appendBallot(dst, m.B), m.Round)
+	case *MemberCall:
+		return appendMemberCall(dst, m)
+	case *MemberReply:
+		return appendString(append(appendUint64(dst, m.Call), byte(m.Reason)), string(m.Obstacle))
 	case *Forward, *ForwardReply, *ReadIndex, *ReadIndexReply, *Query, *QueryReply:
 		return appendForwarding(dst, msg)
 	case *SpaceReport, *DiscardRequest, *IntactQuery, *IntactReply, *DiscardPermit:
@@ -300,6 +304,10 @@ func decodeMessage(d *decoder, kind MessageKind) Message {
 		return new(Confirmed(d.confirm()))
 	case KindRenewed:
 		return &Renewed{B: d.ballot(), Round: d.U64()}
+	case KindMemberCall:
+		return d.memberCall()
+	case KindMemberReply:
+		return &MemberReply{Call: d.U64(), Reason: Reason(d.U8()), Obstacle: ObstacleKind(d.Text())}
 	case KindForward, KindForwardReply, KindReadIndex, KindReadIndexReply, KindQuery, KindQueryReply:
 		return decodeForwarding(d, kind)
 	case KindSpaceReport, KindDiscardRequest, KindIntactQuery, KindIntactReply, KindDiscardPermit:

@@ -41,6 +41,8 @@ func samples() []Message {
 		&ForwardReply{B: b, Origin: 1, Poll: 2, First: 3, Statuses: []byte{4, 5}},
 		&SpaceReport{1}, &DiscardRequest{Ticket{1, 2}, 3}, &IntactQuery{Ticket{1, 2}, 3}, &IntactReply{Ticket{1, 2}}, &DiscardPermit{Ticket{1, 2}, 3, 4, 5},
 		&LogHold{1}, &LogRead{Ticket{1, 2}, 3, 4, 5}, &LogReadReply{Ticket{1, 2}, entries},
+		&MemberCall{5, MemberRequest{Op: MemberOpReserve, Call: 6, MaxLearners: 1,
+			Node: Member{EtcdID: 7, Address: "at d", WantsVote: true}}}, &MemberReply{6, ReasonRefused, ObstacleTooLarge},
 		&Confirm{b1, 2, 3}, &Confirmed{b1, 2, 3}, &ReadIndex{Origin: 1, Number: 2}, &ReadIndexReply{1, 2, 3},
 		&Query{Origin: 1, Items: []QueryItem{{2, []byte("query")}, {3, []byte("q")}}},
 		&QueryReply{1, []QueryItem{{2, []byte("result")}}}}

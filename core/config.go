@@ -100,6 +100,9 @@ type Config struct {
 	// Functions is the set of user functions that this node's state machine provides. It may
 	// contain at most MaxFunctions functions.
 	Functions FunctionSet
+	// SameEndpoint reports whether two addresses lead to the same node. It must depend only on its arguments, and
+	// return false if one is empty. If it is nil, the addresses are compared as text.
+	SameEndpoint func(a, b string) bool
 }
 
 func (c *Config) diskTimeout() time.Duration { return max(c.DiskTimeout, c.LeasePeriod) }

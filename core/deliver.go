@@ -14,6 +14,7 @@ func (n *Node) onDeliver(env *Envelope) {
 	if n.handleSuccession(env) || conflict {
 		return
 	}
+	n.noteArrival(env) // a removed name can be added again
 	// A removed node can forge every field except its name, so nothing below may see a refused message.
 	if n.refusesRemoved(env) {
 		n.refuseRemoved(env)
@@ -78,6 +79,10 @@ func (n *Node) dispatch(env *Envelope) {
 		n.onForwardRequest(env)
 	case *ForwardReply, *ReadIndexReply, *QueryReply:
 		n.onForwardResponse(env)
+	case *MemberCall:
+		n.onMemberCall(env, m)
+	case *MemberReply:
+		n.onMemberReply(env, m)
 	case *SpaceReport, *DiscardRequest, *DiscardPermit:
 		n.onSpaceMessage(env)
 	case *LogHold, *LogRead, *LogReadReply:

@@ -103,6 +103,7 @@
 //	identity.go                             bootstrap, wiped disks
 //	membership.go, seats.go, boundary.go    membership, the peer table, changes of the voters
 //	promotion.go, member_requests.go        adding voters: automatically, on request, or by configuration
+//	reservation.go, member_calls.go         adding a node by its address, and requests to any node
 //	obstacle.go                             the reasons for refusing or delaying such a change
 //	relocation.go                           copies of a cluster, and moves of all machines
 //	removal.go                              refusing a node that was removed

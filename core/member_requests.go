@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"encoding/binary"
 	"fmt"
-	"hash/fnv"
 	"slices"
 )
 
@@ -24,6 +23,14 @@ type MemberRequest struct {
 	// Repeated indicates that an earlier attempt may already have taken effect. If the membership
 	// is already in the requested state, the request then succeeds instead of being rejected.
 	Repeated bool
+
+	// Call is 0 for a request that only the master accepts. Otherwise it is a random number, which is the same
+	// for all repetitions of the request. Any node accepts such a request, and sets Repeated itself (see
+	// member_calls.go). Node.EtcdID then holds the listed ID of the member (see reservation.go), and Node.Name is
+	// needed only to remove the node that accepts the request.
+	Call uint64
+	// MaxLearners limits the number of learners after MemberOpReserve, unless it is 0.
+	MaxLearners uint8
 }
 
 // MemberOp is the operation that a MemberRequest performs.
@@ -43,7 +50,19 @@ const (
 	MemberOpReplace
 	// MemberOpRemove removes a voter or a learner.
 	MemberOpRemove
+	// MemberOpReserve adds the node that will arrive from Node.Address. It is promoted if Node.WantsVote is set.
+	// The operation needs MemberRequest.Call, and so does MemberOpMove.
+	MemberOpReserve
+	// MemberOpMove changes the address of a reservation to Node.Address.
+	MemberOpMove
 )
+
+func (o MemberRequest) wellFormed() bool {
+	if o.Call != 0 {
+		return len(o.Node.Address) <= MaxAddressBytes
+	}
+	return o.Node.wellFormed() && o.Op >= MemberOpAdd && o.Op <= MemberOpRemove && len(o.Old) <= MaxNameBytes
+}
 
 // poll marks the start of the heartbeat round that checks which voters are alive before a
 // membership request is accepted. Older responses are not used, because they could include a voter
@@ -67,6 +86,10 @@ func refusedBy(o Obstacle) Outcome { return o.outcome(ReasonRefused) }
 func pending(reason string) Outcome { return Outcome{Reason: ReasonPending, Text: reason} }
 
 func (n *Node) onChangeMembers(in ChangeMembers) {
+	if in.Request.Call != 0 {
+		n.reportOutcome(in.RequestID, n.advanceMemberCall(in.Request))
+		return
+	}
 	n.reportOutcome(in.RequestID, n.advanceMemberRequest(in.Request))
 }
 
@@ -79,7 +102,7 @@ func (n *Node) advanceMemberRequest(o MemberRequest) Outcome {
 	switch awaited := n.Awaited(); {
 	case n.proposer.role != RoleMaster:
 		return notMaster
-	case !o.Node.wellFormed() || o.Op < MemberOpAdd || o.Op > MemberOpRemove || len(o.Old) > MaxNameBytes:
+	case !o.wellFormed():
 		return refusedBy(Obstacle{Kind: ObstacleMalformed})
 	case len(awaited) > 0 && o.Repeated:
 		return Obstacle{Kind: ObstacleDatacentreDown, Datacentre: awaited[0]}.outcome(ReasonPending)
@@ -89,6 +112,8 @@ func (n *Node) advanceMemberRequest(o MemberRequest) Outcome {
 		return pending("a membership change is being committed")
 	case n.now >= n.LeaseEnd():
 		return pending("the master is not serving requests yet")
+	case o.Call != 0:
+		return n.advanceListedRequest(o)
 	case o.Op == MemberOpRemove:
 		return n.remove(o)
 	case n.members.Voter(o.Node.Name) != nil:
@@ -106,6 +131,8 @@ func (n *Node) remove(o MemberRequest) Outcome {
 	name := o.Node.Name
 	m := n.members.withRetired(removedName(name), true)
 	switch {
+	case m.hasReservation(name):
+		return n.proposeRequested(n.members.withoutReservation(name))
 	case m.Find(name) == nil && o.Repeated:
 		return done
 	case m.Find(name) == nil:
@@ -397,9 +424,7 @@ const removedPrefix = "removed:"
 // removedName returns the entry of Membership.Retired that represents a removed node name. Older
 // binaries treat the entry as the incarnation of a disk that does not exist, which is harmless.
 func removedName(name string) Incarnation {
-	h := fnv.New64a()
-	h.Write([]byte(name))
-	return Incarnation(binary.LittleEndian.AppendUint64([]byte(removedPrefix), h.Sum64()))
+	return Incarnation(binary.LittleEndian.AppendUint64([]byte(removedPrefix), NameID(name)))
 }
 
 func isRemovedName(entry Incarnation) bool { return bytes.HasPrefix(entry[:], []byte(removedPrefix)) }

@@ -19,6 +19,10 @@ type Member struct {
 	// Address is the member's network address, or "" if none has been recorded. This package does
 	// not interpret it.
 	Address string
+	// EtcdID is the number by which etcd's API refers to the member, or 0 if that is the hash of its name.
+	EtcdID uint64
+	// WantsVote marks a learner or a reservation that the master promotes as soon as it has caught up.
+	WantsVote bool
 }
 
 // Change describes a change of voters that removes one voter, adds one voter, or does both
@@ -41,6 +45,9 @@ type Membership struct {
 	Epoch    Instance
 	Voters   []Member // voting members, sorted by name and never empty
 	Learners []Member // non-voting members, sorted by name
+	// Reservations lists the nodes that were added by address and have not arrived yet. Each has an EtcdID and
+	// no name. See reservation.go.
+	Reservations []Member
 	// Joining is the name of the learner that becomes a voter once it has caught up. Replaces is
 	// the name of the voter that is removed by the same change. Either may be empty.
 	Joining, Replaces string
@@ -206,7 +213,10 @@ func (m Membership) String() string {
 //	            change, last ID u32, count u8, retired [16]byte each
 //	change      from u64, removed name, added member
 //	voters      count u8, members (likewise for learners)
-//	member      name, ID u32, incarnation [16]byte, datacentre, witness u8, address
+//	member      name, ID u32, incarnation [16]byte, datacentre, flags u8, address,
+//	            etcd ID u64 (only with memberHasEtcdID)
+//
+// The list of learners begins with the reservations, whose names are empty.
 func MembersValue(base Instance, m Membership) Value {
 	return appendMembership(appendUint64([]byte{KindMembers}, uint64(base)), &m)
 }
@@ -226,7 +236,7 @@ func (v Value) Members() (base Instance, m Membership, err error) {
 
 func appendMembership(dst []byte, m *Membership) []byte {
 	dst = appendUint64(appendUint64(append(dst, m.Cluster[:]...), uint64(m.Instance)), uint64(m.Epoch))
-	dst = appendMembers(appendMembers(dst, m.Voters), m.Learners)
+	dst = appendMembers(appendMembers(dst, m.Voters), slices.Concat(m.Reservations, m.Learners))
 	dst = appendString(appendString(dst, m.Joining), m.Replaces)
 	dst = appendMember(appendString(appendUint64(dst, uint64(m.Change.From)), m.Change.Removed), m.Change.Added)
 	dst = append(appendMemberID(dst, m.LastID), byte(len(m.Retired)))
@@ -244,9 +254,33 @@ func appendMembers(dst []byte, members []Member) []byte {
 	return dst
 }
 
+// The flags of an encoded member. Before protocol version 8, only memberIsWitness occurs.
+const (
+	memberIsWitness = 1 << iota
+	memberWantsVote
+	memberHasEtcdID
+)
+
+func (m Member) flags() (flags byte) {
+	if m.Witness {
+		flags |= memberIsWitness
+	}
+	if m.WantsVote {
+		flags |= memberWantsVote
+	}
+	if m.EtcdID != 0 {
+		flags |= memberHasEtcdID
+	}
+	return flags
+}
+
 func appendMember(dst []byte, m Member) []byte {
 	dst = append(appendMemberID(appendString(dst, m.Name), m.ID), m.Incarnation[:]...)
-	return appendString(appendBool(appendString(dst, m.Datacentre), m.Witness), m.Address)
+	dst = appendString(append(appendString(dst, m.Datacentre), m.flags()), m.Address)
+	if m.EtcdID != 0 {
+		dst = appendUint64(dst, m.EtcdID)
+	}
+	return dst
 }
 
 func appendMemberID(dst []byte, id MemberID) []byte {
@@ -260,6 +294,10 @@ func (d *decoder) membership() Membership {
 		Joining: d.Text(), Replaces: d.Text(), Change: Change{From: d.instance(), Removed: d.Text(), Added: d.member()}, LastID: MemberID(d.U32())}
 	for left := d.U8(); left > 0 && !d.Failed; left-- {
 		m.Retired = append(m.Retired, d.incarnation())
+	}
+	for len(m.Learners) > 0 && m.Learners[0].Name == "" {
+		m.Reservations = append(m.Reservations, m.Learners[0])
+		m.Learners = append([]Member(nil), m.Learners[1:]...) // nil if it is empty, as in the encoded membership
 	}
 	// While a change is pending, Epoch <= Instance < Change.From must hold. Once the change is in
 	// force, Change is zero and Epoch exceeds Instance.
@@ -276,7 +314,16 @@ func (d *decoder) members() (members []Member) {
 }
 
 func (d *decoder) member() Member {
-	return Member{Name: d.Text(), ID: MemberID(d.U32()), Incarnation: d.incarnation(), Datacentre: d.Text(), Witness: d.Bool(), Address: d.Text()}
+	m := Member{Name: d.Text(), ID: MemberID(d.U32()), Incarnation: d.incarnation(), Datacentre: d.Text()}
+	flags := d.U8()
+	m.Witness = flags&memberIsWitness != 0
+	m.WantsVote = flags&memberWantsVote != 0
+	m.Address = d.Text()
+	if flags&memberHasEtcdID != 0 {
+		m.EtcdID = d.U64()
+	}
+	d.Failed = d.Failed || flags != m.flags()
+	return m
 }
 
 // wellFormed reports whether m is valid. It must have at least one voter, unique names, valid
@@ -285,7 +332,9 @@ func (m Membership) wellFormed() bool {
 	all := slices.Concat(m.Voters, m.Learners)
 	names := namesOf(all)
 	slices.Sort(names)
-	return len(m.Voters) > 0 && len(m.Voters) <= maxEnumerated && len(all) <= MaxMembers && strictlyAscending(names) &&
+	return len(m.Voters) > 0 && len(m.Voters) <= maxEnumerated && len(all)+len(m.Reservations) <= MaxMembers &&
+		strictlyAscending(names) &&
+		!slices.ContainsFunc(m.Reservations, func(r Member) bool { return r.EtcdID == 0 }) &&
 		!slices.ContainsFunc(all, func(v Member) bool { return !v.wellFormed() }) &&
 		!slices.ContainsFunc(m.Voters, func(v Member) bool { return v.ID == 0 || v.ID > m.LastID }) &&
 		(m.Joining == "" || findMember(m.Learners, m.Joining) != nil)

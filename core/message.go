@@ -56,6 +56,8 @@ const (
 	KindLogReadReply
 	KindConfirm
 	KindConfirmed
+	KindMemberCall
+	KindMemberReply
 	kindEnd
 )
 
@@ -100,7 +102,12 @@ type (
 	// ReportReply, Fetch, Entries, and the snapshot and forwarding messages. The exception is a
 	// voter that has just been removed, which may still send Release and TimeoutNow. A removed node
 	// gets no data (see removal.go).
-	Probe struct{ ProcessID uint64 }
+	Probe struct {
+		ProcessID uint64
+		// Address is the address that the sender has announced for itself. It is not encoded. The receiving
+		// host sets it, and only noteArrival reads it.
+		Address string
+	}
 
 	// Identity describes the sender's cluster membership. Blank is set if the sender is available
 	// to bootstrap a new cluster, and Voters is a hash of the voter list in its configuration. A

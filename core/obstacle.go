@@ -29,6 +29,11 @@ const (
 	ObstacleAlreadyLearner ObstacleKind = "already a learner"             // Node
 	ObstacleSameAddress    ObstacleKind = "address in use"                // Node has the address of Other
 	ObstacleTooLarge       ObstacleKind = "membership too large"
+
+	// These occur only for a request with a call number.
+	ObstacleUnknownID       ObstacleKind = "no member has this ID"
+	ObstacleTooManyLearners ObstacleKind = "too many learners"
+	ObstacleOldVersion      ObstacleKind = "a node runs an older release"
 )
 
 // These obstacles mean that the cluster could not commit the change, or could not operate after it.

@@ -228,16 +228,22 @@ func (n *Node) tickPromotions() {
 		return
 	}
 	for _, name := range n.awaitingVote() {
-		if n.whyNoVoteYet(name) == nil {
-			n.proposer.promotions.freezes = 0
-			n.proposeMembers(n.withPromoted(name))
-			return
-		}
-		digests := n.learner.peers[n.SeatOf(name)].applicant.Digests
-		if n.whyNotCaughtUp(name) == nil && !n.digestAgrees(digests) && n.freezeForDigest() {
+		if n.proposeForVote(name) {
 			return
 		}
 	}
+}
+
+// proposeForVote proposes the promotion of the named applicant, or else the checkpoint that is needed to verify its
+// data. It reports whether it has proposed either.
+func (n *Node) proposeForVote(name string) bool {
+	if n.whyNoVoteYet(name) == nil {
+		n.proposer.promotions.freezes = 0
+		n.proposeMembers(n.withPromoted(name))
+		return true
+	}
+	digests := n.learner.peers[n.SeatOf(name)].applicant.Digests
+	return n.whyNotCaughtUp(name) == nil && !n.digestAgrees(digests) && n.freezeForDigest()
 }
 
 // proposeMembers proposes m as the next membership. If m contains a change of voters, the change is
@@ -315,7 +321,7 @@ func (n *Node) awaitingVote() (names []string) {
 	if n.members.Joining != "" {
 		names = append(names, n.members.Joining)
 	}
-	return append(names, n.returningVoters()...)
+	return slices.Concat(names, n.returningVoters(), n.arrivedVoters())
 }
 
 // Joining returns a map from the name of each node that is waiting to become a voter to a
@@ -393,6 +399,7 @@ func (n *Node) withPromoted(name string) Membership {
 	in := *m.Find(name)
 	in.ID = m.LastID
 	in.Incarnation = a.disk
+	in.WantsVote = false
 	in.Address = cmp.Or(a.Address, in.Address)
 	m.Change = Change{Removed: m.Replaces, Added: in}
 	if m.Replaces != "" && name == m.Joining {

@@ -63,7 +63,7 @@ func (n *Node) refusesRemoved(env *Envelope) bool {
 		return false
 	}
 	switch env.Msg.(type) {
-	case *Fetch, *SnapshotFetch, *Report, *Forward, *ReadIndex, *Query, *LogRead:
+	case *Fetch, *SnapshotFetch, *Report, *Forward, *ReadIndex, *Query, *LogRead, *MemberCall:
 		return true
 	default:
 		return env.Cluster.IsZero() || !n.mayNeedRemoved(env)
@@ -101,10 +101,11 @@ func (n *Node) refuseRemoved(env *Envelope) {
 	n.sendRemoval(env)
 }
 
-// sendRemoval sends a Removal to the sender of env, at most once per lease period.
+// sendRemoval sends a Removal to the sender of env, at most once per lease period. A MemberCall always gets one,
+// because a client may be waiting for the removal of the sender.
 func (n *Node) sendRemoval(env *Envelope) {
 	p := &n.learner.peers[env.From]
-	if n.now < p.removalDueAt {
+	if n.now < p.removalDueAt && env.Msg.Kind() != KindMemberCall {
 		return
 	}
 	p.removalDueAt = n.now.Add(n.cfg.LeasePeriod)
@@ -149,7 +150,12 @@ func (n *Node) onRemoval(env *Envelope, m *Removal) {
 // WasRemoved reports whether this node was removed from the cluster, according to its own log or to
 // a peer with a longer log. A peer's notice lapses as soon as this node receives data again.
 func (n *Node) WasRemoved() bool {
+	return n.NotifiedOfRemoval() || n.members.WasRemoved(n.NameOf(n.cfg.Self))
+}
+
+// NotifiedOfRemoval is like WasRemoved, but ignores this node's own log. That log also shows a removal while a node
+// that was added again replays it, and before the remaining voters know that the removal is chosen.
+func (n *Node) NotifiedOfRemoval() bool {
 	notice := n.members.removal
-	notified := notice.received && notice.commit == n.learner.commit && !n.learner.installing
-	return notified || n.members.WasRemoved(n.NameOf(n.cfg.Self))
+	return notice.received && notice.commit == n.learner.commit && !n.learner.installing
 }

@@ -30,6 +30,7 @@ import (
 //	   An update can name the password with which its user has logged in (see command.UpdateAs).
 //	   A recovered cluster waits for a majority of its voters (see Genesis.Awaited).
 //	   Snapshot chunks, store files and heartbeat responses mark an unverified copy (see digests.go).
+//	   Members can be added by address and have IDs for etcd's API, through any node (see reservation.go).
 const (
 	// OldestVersion is the lowest protocol version that this binary supports.
 	OldestVersion byte = 6
@@ -220,6 +221,8 @@ func (e *Envelope) EncodableIn(version byte) bool {
 	switch m := e.Msg.(type) {
 	case *Confirm, *Confirmed:
 		return version >= confirmSince
+	case *MemberCall, *MemberReply:
+		return version >= reservationsSince
 	case *Identity:
 		return m.Genesis == nil || m.Genesis.Version <= version
 	case *Accept:

@@ -66,6 +66,8 @@ type Status struct {
 	// WasRemoved is true if this node was removed from the cluster. Members may not show that,
 	// because a removed node receives no entries.
 	WasRemoved bool
+	// NotifiedOfRemoval is true if a peer with a longer log confirms the removal (see core.Node.NotifiedOfRemoval).
+	NotifiedOfRemoval bool
 	// RefusedNodes lists the removed nodes that have recently contacted this node.
 	RefusedNodes []string
 	Ancestry     Ancestry
@@ -190,6 +192,7 @@ func (r *Replica) Status(now core.Time) Status {
 	s.Elections = r.elections
 	s.MastersSeen = r.masters.count
 	s.WasRemoved = n.WasRemoved()
+	s.NotifiedOfRemoval = n.NotifiedOfRemoval()
 	s.RefusedNodes = n.RefusedNodes()
 	s.Starting = n.Starting()
 	s.LeaseReads = n.LeaseReads()

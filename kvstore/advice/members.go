@@ -28,6 +28,9 @@ var obstacleTexts = map[core.ObstacleKind]string{
 		"file, or run arakoon member replace {other} {node}",
 	core.ObstacleTooLarge: fmt.Sprintf("a cluster is limited to %d members and %d bytes of names and addresses",
 		core.MaxMembers, core.MaxRequestedBytes) + removeMember,
+	core.ObstacleUnknownID:       "no member has this ID: etcdctl member list shows the IDs",
+	core.ObstacleTooManyLearners: "the cluster has too many learners: run arakoon member promote for one of them",
+	core.ObstacleOldVersion:      "a node runs an older release: upgrade all nodes (arakoon status shows their versions)",
 
 	core.ObstacleLastVoter: "{node} is the last voter: arakoon member replace {node} NEW moves the cluster to " +
 		"another node",

@@ -2,6 +2,7 @@ package address
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"net"
 	"net/url"
@@ -116,6 +117,39 @@ func CheckURLs(urls []string) error {
 		}
 	}
 	return nil
+}
+
+// FromPeerURLs returns the address of a node whose messaging port has the given URLs. They must have the form
+// http[s]://HOST:PORT, and the same port.
+func FromPeerURLs(urls []string) (Address, error) {
+	var a Address
+	for _, text := range urls {
+		u, err := url.Parse(strings.TrimSpace(text))
+		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Path != "" {
+			return Address{}, fmt.Errorf("%.300q is neither http://HOST:PORT nor https://HOST:PORT", text)
+		}
+		number, _ := port(u.Port()) // 0 if the port is invalid
+		if number == 0 || Wildcard(u.Hostname()) || checkHost(u.Hostname()) != nil {
+			return Address{}, fmt.Errorf("peers cannot connect to %.300q", text)
+		}
+		if len(a.IPs) > 0 && number != a.MessagingPort {
+			return Address{}, errors.New("the peer URLs of a member must have the same port")
+		}
+		a.IPs = append(a.IPs, u.Hostname())
+		a.MessagingPort = number
+	}
+	if len(urls) == 0 {
+		return Address{}, errors.New("a member needs a peer URL")
+	}
+	return Parse(a.String())
+}
+
+// SameEndpoint reports whether two formatted addresses have the same messaging port on a host that both list. It
+// does not resolve names.
+func SameEndpoint(a, b string) bool {
+	first, _ := ParseAnnounced(a) // an invalid address has no endpoints
+	second, _ := ParseAnnounced(b)
+	return slices.ContainsFunc(first.Messaging(), func(e string) bool { return slices.Contains(second.Messaging(), e) })
 }
 
 // SocketPrefix begins a listening address that is the path of a Unix socket.

@@ -36,6 +36,9 @@ type Membership struct {
 	Needed   int      `json:"needed"`   // number of votes required for a majority
 	Changing bool     `json:"changing"` // a change of voters is in progress
 	Members  []Member `json:"members"`  // the voters, followed by the learners
+	// Reservations lists the nodes that were added through etcd's API and have not started. The name of each is
+	// its EtcdID in hexadecimal.
+	Reservations []Member `json:"reservations,omitempty"`
 
 	File       NodeFile   `json:"file"`
 	Protection Protection `json:"protection"` // security settings of the reporting node
@@ -56,6 +59,10 @@ type Member struct {
 	Witness    bool   `json:"witness"`
 	// Returning is true for a learner that was a voter before a recovery. The master promotes it once it has caught up.
 	Returning bool `json:"returning,omitempty"`
+	// WantsVote is true if the node was added as a voter through etcd's API, and has not caught up yet.
+	WantsVote bool `json:"wants_vote,omitempty"`
+	// EtcdID is the member's ID in etcd's API, or 0 if that is the hash of its name.
+	EtcdID uint64 `json:"etcd_id,omitempty,string"`
 
 	IPs           []string `json:"ips"`
 	ClientPort    int      `json:"client_port"`
@@ -92,6 +99,9 @@ type NodeFile struct {
 func (m *Membership) Find(name string) *Member {
 	if i := slices.IndexFunc(m.Members, func(o Member) bool { return o.Name == name }); i >= 0 {
 		return &m.Members[i]
+	}
+	if i := slices.IndexFunc(m.Reservations, func(o Member) bool { return o.Name == name }); i >= 0 {
+		return &m.Reservations[i]
 	}
 	return nil
 }

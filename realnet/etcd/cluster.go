@@ -13,7 +13,6 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
-	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 )
 
 // Version is the etcd release that this server is compatible with. Kubernetes and other clients
@@ -23,7 +22,10 @@ const Version = "3.7.0"
 // header returns a response header. The Raft term is set to the round of the node's promised
 // ballot, which never decreases.
 func (s *Server) header(revision int64) *pb.ResponseHeader {
-	return &pb.ResponseHeader{ClusterId: s.clusterID, MemberId: s.memberID, Revision: revision, RaftTerm: s.node.Status().Promised.Round}
+	st := s.node.Status()
+	return &pb.ResponseHeader{
+		ClusterId: s.clusterID, MemberId: st.Members.ListedIDOf(s.cfg.Name), Revision: revision, RaftTerm: st.Promised.Round,
+	}
 }
 
 // localHeader returns a response header with the local revision. It is used for responses that read
@@ -38,7 +40,8 @@ func (s *Server) Status(ctx context.Context, _ *pb.StatusRequest) (*pb.StatusRes
 	counters, err := s.counters(ctx)
 	st := s.node.Status()
 	store := s.node.StoreStats()
-	response := &pb.StatusResponse{Header: s.header(counters.Revision), Version: Version, StorageVersion: Version, Leader: backend.IDOf(st.Master),
+	response := &pb.StatusResponse{Header: s.header(counters.Revision), Version: Version, StorageVersion: Version,
+		Leader:    st.Members.ListedIDOf(st.Master),
 		RaftIndex: uint64(st.Commit), RaftAppliedIndex: uint64(st.Applied), RaftTerm: st.Promised.Round, IsLearner: !st.Voter,
 		DbSize: max(store.Tree.FileBytes, int64(store.Bytes())), DbSizeInUse: int64(store.Bytes()), DowngradeInfo: &pb.DowngradeInfo{}}
 	response.DbSizeQuota = response.DbSize + int64(st.DiskFree)
@@ -54,21 +57,6 @@ func (s *Server) Status(ctx context.Context, _ *pb.StatusRequest) (*pb.StatusRes
 	return response, nil
 }
 
-// MemberList lists voters and learners. As in etcd, its header has no revision.
-func (s *Server) MemberList(ctx context.Context, r *pb.MemberListRequest) (*pb.MemberListResponse, error) {
-	if r.Linearizable {
-		view, err := s.view(ctx, false)
-		if err != nil {
-			return nil, err
-		}
-		view.Release()
-	}
-	return &pb.MemberListResponse{Header: s.header(0), Members: each(s.node.EtcdMembers(), func(m backend.Member) *pb.Member {
-		return &pb.Member{ID: backend.IDOf(m.Name), Name: m.Name, IsLearner: !m.Voter,
-			PeerURLs: m.PeerURLs, ClientURLs: m.ClientURLs}
-	})}, nil
-}
-
 // Alarm lists the alarms NOSPACE and CORRUPT of all members that respond to this node.
 // Alarms cannot be activated by clients, and deactivating one has no effect.
 func (s *Server) Alarm(ctx context.Context, r *pb.AlarmRequest) (*pb.AlarmResponse, error) {
@@ -76,9 +64,10 @@ func (s *Server) Alarm(ctx context.Context, r *pb.AlarmRequest) (*pb.AlarmRespon
 		return nil, s.unsupported(activateAlarm)
 	}
 	response := &pb.AlarmResponse{Header: s.localHeader(ctx)}
+	members := s.node.Status().Members
 	add := func(member string, alarm pb.AlarmType, active bool) {
 		if active && r.Action == pb.AlarmRequest_GET && (r.Alarm == pb.AlarmType_NONE || r.Alarm == alarm) {
-			response.Alarms = append(response.Alarms, &pb.AlarmMember{MemberID: backend.IDOf(member), Alarm: alarm})
+			response.Alarms = append(response.Alarms, &pb.AlarmMember{MemberID: members.ListedIDOf(member), Alarm: alarm})
 		}
 	}
 	for _, a := range s.cfg.Admin.Alarms() {

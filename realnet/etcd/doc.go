@@ -29,7 +29,8 @@
 //	kv.go, convert.go, errors.go             the KV service, and conversion of messages and errors
 //	store.go, node.go, reads.go              authorization and updates, event loop calls, linearizable reads
 //	watch.go, watchstream.go, watchround.go  single watchers, watch streams, and reading their events
-//	lease.go, keepalive.go, cluster.go       the Lease, Cluster and Maintenance services
+//	lease.go, keepalive.go                   the Lease service
+//	members.go, cluster.go                   the Cluster and Maintenance services
 //	lock.go, lockwaiter.go, lockwatch.go     the Lock and Election services, which run the rules of package locks
 //	moveleader.go, unsupported.go            leadership transfers, and the alternatives to the missing calls
 //	snapshot.go                              the Snapshot call, which converts one of the node's backups

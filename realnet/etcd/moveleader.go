@@ -21,7 +21,7 @@ import (
 func (s *Server) MoveLeader(ctx context.Context, r *pb.MoveLeaderRequest) (*pb.MoveLeaderResponse, error) {
 	members := s.node.EtcdMembers()
 	var target backend.Member
-	if i := slices.IndexFunc(members, func(m backend.Member) bool { return backend.IDOf(m.Name) == r.TargetID }); i >= 0 {
+	if i := slices.IndexFunc(members, func(m backend.Member) bool { return m.ID == r.TargetID }); i >= 0 {
 		target = members[i]
 	}
 	err := s.requireAdmin(ctx)

@@ -28,10 +28,10 @@ type Server struct {
 	lockpb.UnimplementedLockServer
 	electionpb.UnimplementedElectionServer
 
-	cfg                 backend.Config
-	node                backend.Node
-	clusterID, memberID uint64
-	warnings            *guard.Warnings
+	cfg       backend.Config
+	node      backend.Node
+	clusterID uint64
+	warnings  *guard.Warnings
 
 	h2   *h2.Server
 	http *gateway.Server
@@ -67,7 +67,7 @@ type Server struct {
 
 // Start implements backend.Start.
 func Start(cfg backend.Config, node backend.Node, listeners []net.Listener) backend.Port {
-	s := &Server{cfg: cfg, node: node, clusterID: backend.IDOf(cfg.ClusterID), memberID: backend.IDOf(cfg.Name),
+	s := &Server{cfg: cfg, node: node, clusterID: backend.IDOf(cfg.ClusterID),
 		warnings: guard.NewWarnings(cfg.Log.With("port", "etcd"))}
 	s.snapshotIdleTime.Store(int64(snapshotIdleTime))
 	s.ctx, s.end = context.WithCancel(context.Background())

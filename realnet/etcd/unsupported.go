@@ -15,11 +15,6 @@ const activateAlarm = pb.Maintenance_Alarm_FullMethodName + " with ACTIVATE"
 // alternatives lists the calls of etcd's API that this server does not implement, each with the
 // alternative for an operator.
 var alternatives = map[string]string{
-	pb.Cluster_MemberAdd_FullMethodName:     "arakoon config node NAME=HOST, then start the node and run arakoon member add NAME",
-	pb.Cluster_MemberRemove_FullMethodName:  "arakoon member remove NAME",
-	pb.Cluster_MemberUpdate_FullMethodName:  "arakoon config node NAME=HOST, then follow the steps that it prints",
-	pb.Cluster_MemberPromote_FullMethodName: "arakoon member promote NAME",
-
 	pb.Maintenance_Downgrade_FullMethodName: "to return to an older release, use arakoon restore with a backup from before the upgrade",
 	activateAlarm:                           "to stop the updates of a user, run arakoon user role --revoke USER write PREFIX (NOSPACE is raised and cleared automatically)",
 

@@ -17,6 +17,13 @@ type Directory struct {
 	Retired []core.Incarnation
 	Genesis *core.Genesis // genesis of the cluster, or nil
 	Notice  core.Obsolete // describes this node if its cluster has been replaced by a recovered one
+	// Reservations holds the addresses at which the cluster expects nodes whose names it does not know.
+	Reservations []core.Member
+}
+
+// reserves reports whether the cluster expects a new node at an announced address.
+func (d *Directory) reserves(announced string) bool {
+	return slices.ContainsFunc(d.Reservations, func(r core.Member) bool { return address.SameEndpoint(r.Address, announced) })
 }
 
 // peerTable is a Directory with a Peer for each entry. The entry for the local node is nil.

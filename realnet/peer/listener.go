@@ -205,7 +205,9 @@ func (t *Transport) handleIntroduction(in *incoming, h handshake.Hello) (why *re
 	announced = announced.SeenFrom(in.conn.LocalAddr(), in.conn.RemoteAddr())
 	in.caller = route.Caller{Identity: intro.Identity, Announced: announced.Messaging(),
 		Proven: intro.Signed(h, t.table.Load().Cluster, t.incarnation)}
-	if in.peer == nil && in.caller.Proven && !t.table.Load().Seats[t.self].FileOnly {
+	// An arriving node can only send. It is not dialled until the master has made it a member.
+	arrives := t.table.Load().reserves(intro.Address) && address.ValidNodeName(h.From)
+	if in.peer == nil && (in.caller.Proven || arrives) && !t.table.Load().Seats[t.self].FileOnly {
 		in.peer = t.requestSeat(in, h.From)
 	}
 	own := handshake.Introduction{Identity: t.identity(in.version)}
@@ -339,6 +341,12 @@ func (t *Transport) nextFrame(envs []core.Envelope, fr *frame.Reader, in *incomi
 	if b != nil { // otherwise more fragments of the frame will follow
 		t.stats.framesIn.Add(1)
 	}
+	known := len(envs)
 	envs, err = frame.Envelopes(envs, b, in.peer.seat, t.self)
+	for i := known; i < len(envs); i++ {
+		if probe, ok := envs[i].Msg.(*core.Probe); ok {
+			probe.Address = in.caller.Address
+		}
+	}
 	return envs, frame.HeaderSize + 1 + len(b), err
 }

@@ -2,6 +2,7 @@ package server
 
 import (
 	"net"
+	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
@@ -39,8 +40,9 @@ func (s *Server) startEtcd(ls *listeners, audit *guard.Audit) {
 	}
 	s.etcd = c.Etcd(backend.Config{
 		ClusterID: c.ClusterID, Name: c.Name, Settings: c.Settings, NodeSettings: c.NodeSettings,
-		NeedsIdentity: c.TLS.Service && c.TLS.checksRequests(),
-		Slots:         s.slots, Gate: s.gate, Watchers: s.watchers, Limits: c.Limits, Log: c.Log,
+		NeedsIdentity:      c.TLS.Service && c.TLS.checksRequests(),
+		AdminNeedsIdentity: s.protection.adminRules().AdminNeedsIdentity,
+		Slots:              s.slots, Gate: s.gate, Watchers: s.watchers, Limits: c.Limits, Log: c.Log,
 		Tokens: c.tokens, Admin: s.admin, Audit: audit, Native: shared, DivertAdmin: divert,
 	}, s, listeners)
 	for _, l := range ls.metrics {
@@ -80,12 +82,33 @@ func (s *Server) CallReplica(call func(r *replica.Replica, now core.Time, tag an
 // StoreStats implements backend.Node.
 func (s *Server) StoreStats() *kvstore.Stats { return &s.monitor.sample.Load().Store }
 
+// PublishMembers implements backend.Node.
+func (s *Server) PublishMembers(done func(error)) {
+	err := s.host.Do(func(r *replica.Replica, now core.Time) {
+		published := &s.monitor.status.Load().Members
+		if m := r.Members(); m.Instance != published.Instance || m.Epoch != published.Epoch {
+			s.publish(now)
+		}
+		done(nil)
+	})
+	if err != nil {
+		done(err)
+	}
+}
+
 // EtcdMembers implements backend.Node.
 func (s *Server) EtcdMembers() (all []backend.Member) {
-	for _, m := range s.admin.Membership().Members {
+	ms := s.admin.Membership()
+	for i, m := range slices.Concat(ms.Members, ms.Reservations) {
+		if i >= len(ms.Members) {
+			m.Name = "" // by which etcd's clients recognize a member that has not started
+		}
 		a := address.Address{IPs: m.IPs, EtcdPort: m.EtcdPort, EtcdURLs: m.EtcdURLs}
-		all = append(all, backend.Member{Name: m.Name, Voter: m.Voter, Witness: m.Witness,
-			PeerURLs: a.URLs(m.MessagingPort, s.cfg.TLS.Paths.Cert != ""), ClientURLs: a.ClientURLs(s.cfg.TLS.Service)})
+		all = append(all, backend.Member{
+			ID: core.Member{Name: m.Name, EtcdID: m.EtcdID}.ListedID(), Name: m.Name,
+			Voter: m.Voter, Learner: !m.Voter && !m.WantsVote, Witness: m.Witness,
+			PeerURLs: a.URLs(m.MessagingPort, s.cfg.TLS.Paths.Cert != ""), ClientURLs: a.ClientURLs(s.cfg.TLS.Service),
+		})
 	}
 	return all
 }

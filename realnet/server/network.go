@@ -26,7 +26,7 @@ func (s *Server) startPeers(listeners []net.Listener) {
 		Seed: c.Environment.newSeed(), Limits: c.Limits, Log: c.logOf(LogPeers),
 	}
 	st := s.replica.Status(s.Clock())
-	n := &network{server: s, directory: peer.Directory{Seats: s.replica.Peers()}}
+	n := &network{server: s, directory: peer.Directory{Seats: s.replica.Peers(), Reservations: st.Members.Reservations}}
 	n.noteCluster(&st)
 	s.network = n
 	s.peers = peer.NewTransport(cfg, st.Incarnation, listeners, n.receive, s.host.AddPeer)
@@ -43,6 +43,7 @@ func (n *network) SetVersion(version byte, since core.Instance) {
 // SetPeers implements host.Network. It also passes the membership to the ports that serve clients.
 func (n *network) SetPeers(peers []core.Peer) {
 	n.directory.Seats = peers
+	n.directory.Reservations = n.server.replica.Members().Reservations
 	n.server.peers.SetDirectory(n.directory)
 	n.server.protection.setMembers(n.server.replica.Members())
 }

@@ -79,11 +79,11 @@ func printMembers(a *term.App, ms *clusterinfo.Membership) error {
 	if a.IsJSON() {
 		return a.PrintJSON(term.Object{"source": ms.Source, "master": ms.Master, "cluster_incarnation": ms.Cluster,
 			"at": ms.Instance, "epoch": ms.Epoch,
-			"voters": ms.Voters, "needed": ms.Needed, "changing": ms.Changing, "members": ms.Members})
+			"voters": ms.Voters, "needed": ms.Needed, "changing": ms.Changing, "members": slices.Concat(ms.Members, ms.Reservations)})
 	}
 	t := a.NewTable("NODE", "VOTES", "MEMBER", "DISK", "ADDRESS", "DATACENTRE", "NOTE")
-	for i := range ms.Members {
-		t.Row(memberCells(&ms.Members[i])...)
+	for _, m := range slices.Concat(ms.Members, ms.Reservations) {
+		t.Row(memberCells(&m)...)
 	}
 	if err := t.End(); err != nil || a.Flags.Output != term.OutputTable {
 		return err

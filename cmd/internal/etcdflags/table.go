@@ -53,6 +53,7 @@ var groups = []group{
 		"The option history_age. In revision mode, only the size of the history is limited."},
 	{mapped, "quota-backend-bytes", "The option history_bytes, 2 GiB by default. Live keys are not limited."},
 	{mapped, "election-timeout", "The option lease_period_ms."},
+	{mapped, "max-learners=1", "Limits the learners that MemberAdd creates through this node."},
 	{mapped, "max-txn-ops max-request-bytes", "The options etcd_max_txn_ops and etcd_max_request_bytes."},
 	{mapped, "watch-progress-notify-interval=0", "The option etcd_progress_ms."},
 	{mapped, "log-level=info log-outputs=default", "The options log_level and log_sinks."},
@@ -60,7 +61,7 @@ var groups = []group{
 
 	{ignored, "unsafe-no-fsync=false", "Arakoon always syncs its log."},
 	{ignored, `heartbeat-interval initial-election-tick-advance=true pre-vote=true raft-read-timeout
-		raft-write-timeout strict-reconfig-check=true max-learners downgrade-check-time`,
+		raft-write-timeout strict-reconfig-check=true downgrade-check-time`,
 		"Arakoon uses Paxos, whose timing follows from --election-timeout."},
 	{ignored, `snapshot-count snapshot-catchup-entries max-snapshots max-wals backend-batch-interval
 		backend-batch-limit backend-bbolt-freelist-type bootstrap-defrag-threshold-megabytes compaction-batch-limit

@@ -72,6 +72,7 @@ func (s *settings) localNode() config.Node {
 			EtcdFlags:    true,
 			EtcdProgress: s.duration("watch-progress-notify-interval", "", 100*time.Millisecond, time.Hour),
 			Reporting:    config.Off,
+			MaxLearners:  uint8(s.number("max-learners", config.Range{Min: 1, Max: core.MaxMembers})),
 		},
 	}
 	for output := range strings.SplitSeq(s.get("log-outputs"), ",") {

@@ -124,6 +124,9 @@ func (s *settings) translateMembers(cfg *config.Config, hasLog bool) {
 	const cluster, advertise = "initial-cluster", "initial-advertise-peer-urls"
 	for _, member := range s.list(cluster) {
 		name, text, _ := strings.Cut(member, "=")
+		if name == "" && text != "" {
+			continue // installers list the other members that have not started without a name
+		}
 		if cfg.Node(name) == nil {
 			cfg.Nodes = append(cfg.Nodes, config.Node{Name: name})
 		}

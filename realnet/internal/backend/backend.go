@@ -6,7 +6,6 @@ package backend
 import (
 	"context"
 	"errors"
-	"hash/fnv"
 	"io"
 	"log/slog"
 	"net"
@@ -84,6 +83,8 @@ type Config struct {
 	// Tokens decides which login tokens have expired.
 	Tokens        *Tokens
 	NeedsIdentity bool // true if a client needs a certificate or a token, even in a cluster without users
+	// AdminNeedsIdentity is like NeedsIdentity for the requests of the admin port, and for changes of the members.
+	AdminNeedsIdentity bool
 	// Slots limits the number of connections. It is shared with the client port because both ports
 	// draw on the same file descriptor limit.
 	Slots    *guard.Slots
@@ -160,7 +161,11 @@ type Node interface {
 	// Await starts an admin request by calling give, and returns its result. It returns early if ctx
 	// is done or the node stops.
 	Await(ctx context.Context, give func(done func(error))) error
-	// EtcdMembers returns all voters and learners.
+	// ChangeMembers performs the next step of a membership request, and passes the outcome to done.
+	ChangeMembers(request core.MemberRequest, done func(error))
+	// PublishMembers calls done once Status and EtcdMembers show the latest membership that the node has.
+	PublishMembers(done func(error))
+	// EtcdMembers returns all voters, learners and reservations.
 	EtcdMembers() []Member
 	// ConvertBackup converts a new checkpoint that includes the given instance to another format, and
 	// returns the size and the contents of the result. The conversion counts as one of the node's
@@ -194,19 +199,14 @@ var ErrNoSpace = errors.New("not enough disk space for a temporary file")
 
 // Member describes a node of the cluster.
 type Member struct {
-	Name       string
+	ID         uint64 // see core.Member.ListedID
+	Name       string // empty if the member was added by its URLs and has not started
 	Voter      bool
+	Learner    bool // the member is no voter, and will not become one without a request
 	Witness    bool
 	PeerURLs   []string // URLs of the messaging port
 	ClientURLs []string // URLs of the etcd port, if the node is known to have one
 }
 
-// IDOf derives an etcd member ID or cluster ID from a name. It returns 0 for the empty name.
-func IDOf(name string) uint64 {
-	if name == "" {
-		return 0
-	}
-	h := fnv.New64a()
-	_, _ = h.Write([]byte(name)) // writing to a hash cannot fail
-	return h.Sum64()
-}
+// IDOf derives an etcd cluster ID, or the default ID of a member, from a name. It returns 0 for the empty name.
+func IDOf(name string) uint64 { return core.NameID(name) }

@@ -83,11 +83,12 @@ func (c scrape) etcdStorage(st *replica.Status, vitals *Vitals) {
 }
 
 func (m *collector) etcdPeers(c scrape) {
+	members := m.s.backend.Status().Members
 	for _, p := range m.s.peers.Peers() {
 		if !p.Expected() { // skip removed nodes, so that they do not trigger alerts
 			continue
 		}
-		id := strconv.FormatUint(backend.IDOf(p.Name()), 16)
+		id := strconv.FormatUint(members.ListedIDOf(p.Name()), 16)
 		traffic := p.Traffic()
 		c.value(ePeerSent, float64(traffic.BytesOut), id)
 		c.value(ePeerReceived, float64(traffic.BytesIn), id)

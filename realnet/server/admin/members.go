@@ -69,6 +69,13 @@ func describeMembers(cfg *Config, st *replica.Status, connected func(name string
 		m.Returning = st.Ancestry.Genesis != nil && st.Ancestry.Genesis.AwaitsReturn(*ms, m.Name)
 		d.Members = append(d.Members, m)
 	}
+	for _, r := range ms.Reservations {
+		reserved, _ := address.Parse(r.Address) // an invalid address is treated as empty
+		r.Name = r.Label()
+		m := describeMember(ms, &r, reserved)
+		m.Note = "not started, expected at " + strings.Join(reserved.Messaging(), ",")
+		d.Reservations = append(d.Reservations, m)
+	}
 	return d
 }
 
@@ -105,7 +112,8 @@ func describeFile(cfg *Config, ms *core.Membership) clusterinfo.NodeFile {
 func describeMember(ms *core.Membership, m *core.Member, a address.Address) clusterinfo.Member {
 	d := clusterinfo.Member{Name: m.Name, Voter: ms.Voter(m.Name) != nil, Datacentre: m.Datacentre, Witness: m.Witness,
 		IPs: address.Advertised(a.IPs), ClientPort: a.ClientPort, MessagingPort: a.MessagingPort,
-		AdminPort: a.AdminPort, AdminIP: a.AdminIP, EtcdPort: a.EtcdPort, EtcdURLs: a.EtcdURLs}
+		AdminPort: a.AdminPort, AdminIP: a.AdminIP, EtcdPort: a.EtcdPort, EtcdURLs: a.EtcdURLs,
+		EtcdID: m.EtcdID, WantsVote: m.WantsVote}
 	d.Joining = m.Name == ms.Joining || m.Name == ms.Change.Added.Name
 	d.Leaving = !d.Joining && (m.Name == ms.Replaces || m.Name == ms.Change.Removed)
 	if d.Voter {

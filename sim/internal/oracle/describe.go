@@ -142,4 +142,4 @@ var MessageNames = [...]string{"", "Probe", "Identity", "PreVote", "PreVoteGrant
 	"SnapshotFetch", "SnapshotChunk", "Report", "ReportReply", "Renew", "Renewed", "Forward", "ForwardReply",
 	"ReadIndex", "ReadIndexReply", "Query", "QueryReply", "Removal", "Compare", "CompareReply", "Obsolete", "Loss",
 	"SpaceReport", "DiscardRequest", "IntactQuery", "IntactReply", "DiscardPermit", "LogHold", "LogRead", "LogReadReply",
-	"Confirm", "Confirmed"}
+	"Confirm", "Confirmed", "MemberCall", "MemberReply"}

@@ -85,7 +85,7 @@ func TestEveryDecisionKindHasAPhrase(t *testing.T) {
 		require.NotEmpty(t, oracle.MessageNames[k])
 	}
 	require.NotContains(t, jobWords, "", "a new kind of job needs a name")
-	require.Equal(t, int(core.KindConfirmed), len(oracle.MessageNames)-1, "a new message gets a name")
+	require.Equal(t, int(core.KindMemberReply), len(oracle.MessageNames)-1, "a new message gets a name")
 }
 
 func TestPhrasesOfSampleDecisions(t *testing.T) {

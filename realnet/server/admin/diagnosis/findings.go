@@ -54,7 +54,7 @@ var checks = []check{
 	unreachableNodes, detachedLearners, eachHealth(damaged),
 	eachHealth(diskNearlyFull), reported(Warning, backupProblem), eachHealth(backupTrouble), partialBackup,
 	eachHealth(tooLarge), reported(Warning, otherProblems), reported(Warning, waiting),
-	unfinishedLoads, membershipChange, eachHealth(behind), waivedDatacentres, mixedVersions, mixedLeasePeriods,
+	unfinishedLoads, membershipChange, reservations, eachHealth(behind), waivedDatacentres, mixedVersions, mixedLeasePeriods,
 	reported(Notice, differences),
 }
 
@@ -86,6 +86,17 @@ func (c *Cluster) healthyFinding() Finding {
 		return Finding{Summary: fmt.Sprintf("The cluster is healthy: %s is master, and %d of %d voters can vote", c.master().Name, len(c.names(c.Votes)), n)}
 	}
 	return Finding{Summary: fmt.Sprintf("The cluster is healthy: %s is master and the only voter", c.master().Name)}
+}
+
+func reservations(c *Cluster) (findings []Finding) {
+	for _, r := range c.membership().Reservations {
+		findings = append(findings, Finding{
+			Severity: Notice,
+			Summary:  "Member " + r.Name + " was added and has " + r.Note,
+			Next:     "start it with an empty data directory, or run arakoon member remove " + r.Name,
+		})
+	}
+	return findings
 }
 
 func unfinishedLoads(c *Cluster) (findings []Finding) {

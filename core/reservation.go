@@ -1,0 +1,238 @@
+package core
+
+import (
+	"cmp"
+	"hash/fnv"
+	"slices"
+	"strconv"
+)
+
+// This file implements the membership requests of etcd's API, which refer to members by number (the listed ID),
+// and add a member before its name is known.
+//
+// Such an addition records a reservation in the membership. When a node without data arrives from the reserved
+// address, the master replaces the reservation with a learner that has the node's name. From then on, the usual
+// rules for learners apply. A reservation is no member, receives no messages, and is part of no quorum.
+
+// reservationsSince is the protocol version that introduced Membership.Reservations, Member.EtcdID,
+// Member.WantsVote and MemberCall.
+const reservationsSince = 8
+
+// NameID returns the 64-bit hash of a name, or 0 for the empty name.
+func NameID(name string) uint64 {
+	if name == "" {
+		return 0
+	}
+	h := fnv.New64a()
+	h.Write([]byte(name))
+	return h.Sum64()
+}
+
+// ListedID returns the number by which etcd's API refers to the member. Unlike Member.ID, it never changes.
+func (m Member) ListedID() uint64 { return cmp.Or(m.EtcdID, NameID(m.Name)) }
+
+// Label returns the name of a member. For a reservation, it returns the listed ID in hexadecimal.
+func (m Member) Label() string { return cmp.Or(m.Name, strconv.FormatUint(m.EtcdID, 16)) }
+
+// ListedIDOf returns the listed ID of the named node, which does not have to be a member.
+func (m Membership) ListedIDOf(name string) uint64 {
+	if member := m.Find(name); member != nil {
+		return member.ListedID()
+	}
+	return NameID(name)
+}
+
+// FindListed returns the voter, learner or reservation with the given listed ID, or nil if there is none.
+func (m Membership) FindListed(id uint64) *Member {
+	for _, member := range m.withReservations() {
+		if member.ListedID() == id {
+			return &member
+		}
+	}
+	return nil
+}
+
+func (m Membership) withReservations() []Member {
+	return slices.Concat(m.Voters, m.Learners, m.Reservations)
+}
+
+func (m Membership) hasReservation(label string) bool {
+	return slices.ContainsFunc(m.Reservations, func(r Member) bool { return r.Label() == label })
+}
+
+func (m Membership) withoutReservation(label string) Membership {
+	var rest []Member
+	for _, r := range m.Reservations {
+		if r.Label() != label {
+			rest = append(rest, r)
+		}
+	}
+	m.Reservations = rest
+	return m
+}
+
+func (m Membership) withReservation(r Member) Membership {
+	m = m.withoutReservation(r.Label())
+	m.Reservations = append(m.Reservations, r)
+	return m
+}
+
+// advanceListedRequest is the part of advanceMemberRequest for a request that refers to a listed ID. The request
+// succeeds if the membership is in the requested state, so the caller must first check that the ID exists.
+func (n *Node) advanceListedRequest(o MemberRequest) Outcome {
+	member := n.members.FindListed(o.Node.EtcdID)
+	switch {
+	case o.Op == MemberOpReserve && member == nil:
+		return n.reserve(o)
+	case o.Op == MemberOpReserve, o.Op == MemberOpRemove && member == nil:
+		return done
+	case member == nil:
+		return refusedBy(Obstacle{Kind: ObstacleUnknownID})
+	case o.Op == MemberOpRemove:
+		return n.removeListed(o, *member)
+	case o.Op == MemberOpPromote:
+		return n.promoteNow(*member)
+	case o.Op == MemberOpMove:
+		return n.move(*member, o.Node.Address)
+	default:
+		return refusedBy(Obstacle{Kind: ObstacleMalformed})
+	}
+}
+
+func (n *Node) reserve(o MemberRequest) Outcome {
+	r := Member{EtcdID: o.Node.EtcdID, Address: o.Node.Address, WantsVote: o.Node.WantsVote}
+	m := n.members.withReservation(r)
+	var voters, learners int // as they will be once all nodes have arrived and caught up
+	for _, member := range m.withReservations() {
+		if m.Voter(member.Name) != nil || member.WantsVote || n.identity.genesis.AwaitsReturn(m, member.Name) {
+			voters++
+		} else {
+			learners++
+		}
+	}
+	switch reason := n.whyCannotReserve(m, r); {
+	case reason != nil:
+		return refusedBy(*reason)
+	case r.WantsVote && voters > MaxVoters:
+		return refusedBy(Obstacle{Kind: ObstacleTooManyVoters})
+	case !r.WantsVote && o.MaxLearners > 0 && learners > int(o.MaxLearners):
+		return refusedBy(Obstacle{Kind: ObstacleTooManyLearners})
+	case n.identity.genesis.Rule == RuleLocality:
+		return refusedBy(Obstacle{Kind: ObstacleNoDatacentre, Node: r.Label()})
+	default:
+		return n.proposeRequested(m)
+	}
+}
+
+// whyCannotReserve returns the reason why r cannot have its address in the proposed membership m, or nil if it can.
+func (n *Node) whyCannotReserve(m Membership, r Member) *Obstacle {
+	current, _ := n.withAddresses() // a young cluster may not have recorded the addresses yet
+	for _, other := range current.withReservations() {
+		if other.ListedID() != r.ListedID() && n.cfg.sameEndpoint(other.Address, r.Address) {
+			return &Obstacle{Kind: ObstacleSameAddress, Node: r.Label(), Other: other.Label()}
+		}
+	}
+	if !m.wellFormed() || m.encodedBytes() > MaxRequestedBytes {
+		return &Obstacle{Kind: ObstacleTooLarge}
+	}
+	return nil
+}
+
+// removeListed is like remove, but waits for a vote that may allow the removal. The caller sees a learner with
+// WantsVote listed as a voter, and may therefore remove its predecessor at once.
+func (n *Node) removeListed(o MemberRequest, member Member) Outcome {
+	o.Node.Name = member.Label()
+	outcome := n.remove(o)
+	if waiting := n.arrivedVoters(); outcome.Reason == ReasonRefused && len(waiting) > 0 {
+		return n.pendingVote(waiting[0])
+	}
+	return outcome
+}
+
+// promoteNow promotes a learner that has caught up. Unlike a request by name, it records no intention. A caller
+// that gives up while the digests are being compared can therefore start again, as it would with etcd.
+func (n *Node) promoteNow(member Member) Outcome {
+	switch name := member.Name; {
+	case n.members.Voter(name) != nil:
+		return done
+	case name == "" || n.whyNotCaughtUp(name) != nil:
+		return refusedBy(Obstacle{Kind: ObstacleCatchingUp})
+	case n.members.Joining != "":
+		return n.refusedOneAtATime()
+	}
+	reason := n.whyNoVoteYet(member.Name)
+	if reason != nil && reason.Kind != ObstacleComparingDigest {
+		return refusedBy(*reason)
+	}
+	if n.mayProposeMembers() {
+		n.proposeForVote(member.Name)
+	}
+	return n.pendingVote(member.Name)
+}
+
+// move changes the address of a reservation. For a member, it only checks the address, because a member reports its
+// own. A member that found another address for itself in the log might consider itself relocated.
+func (n *Node) move(member Member, address string) Outcome {
+	m := n.members.Membership
+	changes := member.Name == "" && member.Address != address
+	member.Address = address
+	if changes {
+		m = m.withReservation(member)
+	}
+	switch reason := n.whyCannotReserve(m, member); {
+	case reason != nil:
+		return refusedBy(*reason)
+	case changes:
+		return n.proposeRequested(m)
+	default:
+		return done
+	}
+}
+
+// noteArrival lets the master turn a reservation into a learner if env comes from the reserved address. The sender
+// repeats its message, so nothing needs to be remembered if the entry cannot be proposed or the master changes.
+//
+// A removed node arrives only with an empty disk. Otherwise its old process could take the place of its successor
+// and become a voter, and the cluster would lose that voter when the operator emptied the disk.
+func (n *Node) noteArrival(env *Envelope) {
+	if len(n.members.Reservations) == 0 || n.proposer.role != RoleMaster {
+		return
+	}
+	var address string
+	if m, ok := env.Msg.(*Probe); ok && env.Cluster.IsZero() {
+		address = m.Address
+	}
+	// A node that is listed in the configuration file of a peer may have adopted the genesis from that peer.
+	if m, ok := env.Msg.(*Report); ok && n.matchesClusterAndDisk(env) && !n.Excludes(env.From) {
+		address = m.Address
+	}
+	name := n.NameOf(env.From)
+	k := slices.IndexFunc(n.members.Reservations, func(r Member) bool { return n.cfg.sameEndpoint(r.Address, address) })
+	if k < 0 || n.members.Find(name) != nil || n.changingVoters() {
+		return
+	}
+	learner := n.members.Reservations[k]
+	m := n.members.withoutReservation(learner.Label())
+	learner.Name = name
+	m.Learners = withMember(m.Learners, learner)
+	n.proposeRequested(m)
+}
+
+// arrivedVoters returns the running learners that were added as voters. Like returning voters, they wait while an
+// operator's request is in progress, and block no other change while they are down.
+func (n *Node) arrivedVoters() (names []string) {
+	for _, l := range n.members.Learners {
+		if l.WantsVote && n.members.Joining == "" && n.hasApplicant(n.SeatOf(l.Name)) {
+			names = append(names, l.Name)
+		}
+	}
+	return names
+}
+
+// sameEndpoint reports whether two addresses lead to the same node. The empty address leads to none.
+func (c *Config) sameEndpoint(a, b string) bool {
+	if c.SameEndpoint != nil {
+		return c.SameEndpoint(a, b)
+	}
+	return a != "" && a == b
+}
