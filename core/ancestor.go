@@ -102,6 +102,8 @@ type Recovery struct {
 	// Voters, if not empty, replaces the old membership. The new cluster then takes its members and
 	// their addresses from this list only. IDs and incarnations are ignored.
 	Voters []Member
+	// Learners lists the members that are added to Voters, and are not promoted.
+	Learners []Member
 	// Abandoned lists further clusters that the new one replaces, although it keeps nothing of their
 	// branches. They were recovered from the old cluster or from one of its ancestors. A clone
 	// ignores them.
@@ -135,7 +137,7 @@ func (r *Recovery) Found() (*Genesis, []byte, error) {
 	}
 	old = old.withChange(old.Change)
 	if len(r.Voters) > 0 {
-		old = Membership{Voters: r.Voters, LastID: old.LastID}
+		old = Membership{Voters: r.Voters, Learners: r.Learners, LastID: old.LastID}
 	}
 	m := r.membership(old)
 	g := r.genesis(old, m.Voters[0], s.Lineage)

@@ -54,4 +54,6 @@
 //	keyspace.go  a source that holds only etcd keys and leases
 //	later.go     access that was revoked after the restored point
 //	restart.go   discarding an interrupted restore
+//	conversion.go  restoring the directories of a stopped etcd cluster in place
+//	offers.go      whether one of these directories holds everything, and which
 package recovery

@@ -29,6 +29,7 @@ type RestoreOptions struct {
 	ClusterID string
 	Rule      core.Rule
 	Voters    []core.Member
+	Learners  []core.Member // remain learners
 	Founder   string
 
 	// Store configures the state machine, in particular its user functions. Disk and Path are
@@ -391,7 +392,7 @@ func (r *Restore) founding(now time.Time) (f founding, err error) {
 	original.Rule = o.Rule
 	f.Recovery = core.Recovery{Genesis: &original, Setting: r.store.LogState().Setting, Through: r.store.Applied(),
 		Survivor: *r.founder(),
-		Voters:   o.Voters, Clone: !o.Replace, Alone: o.Alone, Abandoned: o.Backup.clusters()}
+		Voters:   o.Voters, Learners: o.Learners, Clone: !o.Replace, Alone: o.Alone, Abandoned: o.Backup.clusters()}
 	// A later state is ahead of the clock if a machine's clock was wrong, or if it uses another scale.
 	for _, tl := range o.Backup.timelines() {
 		if info := newestBackup(tl); info != nil && info.Revision >= revisionAt(now) {

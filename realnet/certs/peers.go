@@ -28,7 +28,7 @@ type PeerRule struct {
 // CheckCaller returns an *Error unless the verified certificate c may be used by the named node, which has
 // connected from remote. It may query the DNS.
 func (r *PeerRule) CheckCaller(ctx context.Context, c *x509.Certificate, node string, remote net.Addr) error {
-	if err := r.checkAllowed(c); err != nil || r.AnyCaller || Name(c) == node {
+	if err := r.CheckAllowed(c); err != nil || r.AnyCaller || Name(c) == node {
 		return err
 	}
 	ip, _, _ := net.SplitHostPort(remote.String()) // on error, the empty address matches nothing
@@ -69,13 +69,14 @@ func (r *PeerRule) checkCallee(b *Bundle, chain []*x509.Certificate, node, host 
 		return err
 	}
 	c := chain[0]
-	if err := r.checkAllowed(c); err != nil || Name(c) == node || c.VerifyHostname(host) == nil {
+	if err := r.CheckAllowed(c); err != nil || Name(c) == node || c.VerifyHostname(host) == nil {
 		return err
 	}
 	return &Error{WrongAddress, fmt.Sprintf("issued to %.64q, and the peer URL has the host %s", Name(c), host)}
 }
 
-func (r *PeerRule) checkAllowed(c *x509.Certificate) error {
+// CheckAllowed returns an *Error unless the certificate c satisfies Names and Hosts.
+func (r *PeerRule) CheckAllowed(c *x509.Certificate) error {
 	covers := func(host string) bool { return c.VerifyHostname(host) == nil }
 	if len(r.Names) > 0 && !slices.Contains(r.Names, c.Subject.CommonName) ||
 		len(r.Hosts) > 0 && !slices.ContainsFunc(r.Hosts, covers) {

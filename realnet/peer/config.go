@@ -25,6 +25,8 @@ type Config struct {
 	Seed        uint64          // seeds the jitter of reconnection attempts
 	Limits      guard.Limits    // resource limits, with defaults already filled in
 	Log         *slog.Logger
+	// AnswerProbes lets callers of Probe learn the cluster ID. With TLS, it requires a Rule.
+	AnswerProbes bool
 }
 
 // Nodes lists the nodes in the configuration file. It may differ from the cluster membership, which

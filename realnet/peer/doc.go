@@ -32,6 +32,7 @@
 //	listener.go, incoming.go  incoming connections: handshake, reader and throttling
 //	callers.go                detecting two processes that use the same node name
 //	recovered.go              informing the members of a replaced cluster during the handshake
+//	probe.go                  asking what runs at an address, before a node has files
 //	version.go                protocol version negotiation
 //	status.go                 connection status for the admin port
 package peer

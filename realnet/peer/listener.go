@@ -87,7 +87,9 @@ func (t *Transport) forget(in *incoming) {
 func (t *Transport) receive(in *incoming) {
 	t.setSocketOptions(in.conn)
 	if why := t.acceptHandshake(in); why != nil {
-		t.warnings.Warn(why.cause, "remote", in.conn.RemoteAddr().String(), "reason", why.detail)
+		if why.cause != "" {
+			t.warnings.Warn(why.cause, "remote", in.conn.RemoteAddr().String(), "reason", why.detail)
+		}
 		return
 	}
 	defer closeOnDone(in.peer.ctx, in.conn)()
@@ -100,7 +102,7 @@ func (t *Transport) receive(in *incoming) {
 }
 
 // rejection describes why a connection to the messaging port was refused. The detail is logged
-// locally and is never sent to the remote end.
+// locally and is never sent to the remote end. The zero value ends a connection without a warning.
 type rejection struct {
 	cause  guard.Cause
 	detail string
@@ -277,6 +279,9 @@ func (t *Transport) rejectForeign(conn net.Conn, first [4]byte, err error) *reje
 	if what == "" {
 		t.stats.badHandshake.Add(1)
 		return &rejection{"refused a connection to the messaging port: invalid handshake", err.Error()}
+	}
+	if what == "HTTP" && t.answerProbe(conn, first) {
+		return &rejection{}
 	}
 	t.stats.foreign.Add(1)
 	if what == "TLS" {

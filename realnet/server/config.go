@@ -175,7 +175,7 @@ func (c *Config) checkNode(n *peer.Node, self bool) error {
 			return fmt.Errorf("realnet: node %q has invalid port %d", n.Name, p)
 		}
 	}
-	if self && n.EtcdPort != 0 && (c.Etcd == nil || n.Witness || c.ReadOnly) {
+	if self && n.EtcdPort != 0 && (c.Etcd == nil && !c.CatchUpOnly || n.Witness || c.ReadOnly) {
 		return fmt.Errorf("realnet: node %q has an etcd port, which requires Config.Etcd and is not supported on witness or read-only nodes", n.Name)
 	}
 	if self && n.EtcdPort != 0 {

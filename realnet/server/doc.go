@@ -48,6 +48,7 @@
 //	configfile.go                             the conversion of a configuration file
 //	environment.go                            the clock, connections and randomness that a simulation replaces
 //	protection.go, protectionlog.go           TLS setup, and warnings about certificates and users
+//	probe.go                                  the messaging port of a node that has not opened its files
 //	network.go, handler.go                    the connection of the host to the peer transport and the ports
 //	backend.go, admin.go, backup.go, head.go  the methods used by packages native and admin
 //	archive.go                                continuous backup, whose destinations are in package bucket

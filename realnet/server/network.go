@@ -22,7 +22,7 @@ func (s *Server) startPeers(listeners []net.Listener) {
 	c := &s.cfg
 	cfg := &peer.Config{
 		ClusterID: c.ClusterID, Name: c.Name, Nodes: c.Nodes, LeasePeriod: c.LeasePeriod,
-		Dialer: s.protection.peerDialer(), Rule: c.TLS.PeerRule,
+		Dialer: s.protection.peerDialer(), Rule: c.TLS.PeerRule, AnswerProbes: c.EtcdFlags,
 		Seed: c.Environment.newSeed(), Limits: c.Limits, Log: c.logOf(LogPeers),
 	}
 	st := s.replica.Status(s.Clock())

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/openvstorage/arakoon-go/cmd/internal/term"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/kvstore/recovery"
@@ -18,6 +20,7 @@ import (
 // EtcdSnapshot is a file that "etcdctl snapshot save" has written. It implements recovery.KeySpace.
 type EtcdSnapshot struct {
 	file *os.File
+	bare bool        // the file is the database in a data directory
 	Info os.FileInfo // at the time when the file was opened
 	// Snapshot is nil until Check has succeeded.
 	Snapshot *etcdsnapshot.Snapshot
@@ -37,7 +40,25 @@ func openEtcdSnapshot(path string) (*EtcdSnapshot, error) {
 	return &EtcdSnapshot{file: file, Info: info}, nil
 }
 
-func (e *EtcdSnapshot) close() { _ = e.file.Close() } // only read
+// OpenEtcdDatabase opens the database of a stopped etcd, and keeps etcd from opening it until Close.
+func OpenEtcdDatabase(path string) (*EtcdSnapshot, error) {
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() { // opening a pipe would block
+		return nil, fmt.Errorf("%s is missing or is not a readable file. Next: check the directory and its permissions", path)
+	}
+	e, err := openEtcdSnapshot(path)
+	if err != nil {
+		return nil, err
+	}
+	e.bare = true
+	if err := unix.Flock(int(e.file.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
+		e.Close()
+		return nil, fmt.Errorf("%s is in use (%w). Next: stop the process that runs in this directory", path, err)
+	}
+	return e, nil
+}
+
+// Close closes the file.
+func (e *EtcdSnapshot) Close() { _ = e.file.Close() } // only read
 
 // ReadAt implements io.ReaderAt.
 func (e *EtcdSnapshot) ReadAt(p []byte, offset int64) (int, error) {
@@ -64,8 +85,14 @@ func (e *EtcdSnapshot) Check(progress recovery.Progress) (bytes int64, err error
 		done += int64(bytes)
 		return progress(recovery.StepChecking, min(done/2, e.Info.Size()), e.Info.Size())
 	}
-	if e.Snapshot, err = etcdsnapshot.Read(e, e.Info.Size()); err != nil {
-		return 0, e.explain(err)
+	read := etcdsnapshot.Read
+	if e.bare {
+		read = etcdsnapshot.ReadDatabase
+	}
+	if e.Snapshot == nil {
+		if e.Snapshot, err = read(e, e.Info.Size()); err != nil {
+			return 0, e.explain(err)
+		}
 	}
 	return e.Snapshot.Bytes + (e.Snapshot.Keys+e.Snapshot.Leases)*storedEntryOverhead, nil
 }
@@ -101,6 +128,10 @@ func (c *countingSaver) Entry(e mvcc.Entry) error {
 func (e *EtcdSnapshot) explain(err error) error {
 	name := e.file.Name()
 	switch {
+	case e.bare && errors.Is(err, etcdsnapshot.ErrOverLimit):
+		return fmt.Errorf("%s %w. Next: start etcd, and remove or reduce that data", name, err)
+	case e.bare:
+		return fmt.Errorf("%s: %w. Next: start etcd again, and replace this member if it fails too", name, err)
 	case errors.Is(err, etcdsnapshot.ErrDamaged):
 		return term.ExitErrorf(term.ExitIntegrity,
 			"%s %w. Nothing was changed. Next: copy the file again, or take a new one with etcdctl snapshot save",

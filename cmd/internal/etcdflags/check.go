@@ -2,19 +2,18 @@ package etcdflags
 
 import (
 	"cmp"
-	"crypto/tls"
-	"encoding/json"
+	"context"
 	"fmt"
-	"io"
-	"net/http"
+	"log/slog"
 	"os"
-	"time"
-
-	"golang.org/x/sync/errgroup"
+	"strings"
 
 	"github.com/openvstorage/arakoon-go/cmd/internal/offline"
-	"github.com/openvstorage/arakoon-go/realnet/certs"
+	"github.com/openvstorage/arakoon-go/cmd/internal/term"
+	"github.com/openvstorage/arakoon-go/kvstore/recovery"
 	"github.com/openvstorage/arakoon-go/realnet/config"
+	"github.com/openvstorage/arakoon-go/realnet/osdisk"
+	"github.com/openvstorage/arakoon-go/realnet/server"
 )
 
 // keepStoredName gives the only member of a cluster the name in its log. A Deployment passes the name of its pod, which
@@ -32,60 +31,74 @@ func (s *settings) keepStoredName(cfg *config.Config, stored string) {
 	}
 }
 
-// probeConfig returns the TLS configuration for connecting to the peer URLs, or nil if they use plaintext.
-func probeConfig(cfg *config.Config) (*tls.Config, error) {
-	n := &cfg.Nodes[0]
-	if n.TLSCert == "" {
-		return nil, nil
-	}
-	if cfg.TLS.PeerRule.Unverified {
-		return &tls.Config{InsecureSkipVerify: true}, nil
-	}
-	files, err := certs.Open(cmp.Or(cfg.TLS.PeerClientPaths, certs.Paths{CA: cfg.TLS.CA, Cert: n.TLSCert, Key: n.TLSKey}), "")
+// beforeStart makes the decisions that depend on etcd's files and on the other members, and changes cfg accordingly.
+// ready is nil, or must be called once the node is ready.
+func (s *settings) beforeStart(a *term.App, cfg *config.Config, log *slog.Logger) (ready func() error, err error) {
+	ctx := cmp.Or(a.Ctx, context.Background())
+	home, err := osdisk.New(s.dataDir())
 	if err != nil {
 		return nil, err
 	}
-	return files.ClientConfig(cfg.TLS.Protocol, true), nil
-}
-
-// probeTimeout limits the wait for the peer URL of another member.
-const probeTimeout = 2 * time.Second
-
-// refuseEtcdPeers returns an error if one of the other members runs etcd. Safety does not depend on the check,
-// because a node never bootstraps without all members. Without the check, the node would wait forever.
-func refuseEtcdPeers(others []config.Node, peerTLS *tls.Config) error {
-	client := http.Client{
-		Timeout:   probeTimeout,
-		Transport: &http.Transport{TLSClientConfig: peerTLS, DisableKeepAlives: true},
-	}
-	scheme := "http://"
-	if peerTLS != nil {
-		scheme = "https://"
-	}
-	var probes errgroup.Group
-	for _, n := range others {
-		url := scheme + n.Address().Messaging()[0]
-		probes.Go(func() error {
-			if !runsEtcd(&client, url) {
-				return nil
-			}
-			return fmt.Errorf("member %s at %s runs etcd. Arakoon cannot replace members one at a time, because its "+
-				"peer protocol differs. Nothing was changed. Next: start etcd here again, and move the whole cluster "+
-				"with a snapshot: see docs/guides/migrating-from-etcd.md", n.Name, url)
-		})
-	}
-	return probes.Wait()
-}
-
-// runsEtcd reports whether a peer URL serves the version of etcd.
-func runsEtcd(client *http.Client, url string) bool {
-	response, err := client.Get(url + "/version")
+	offered := server.RefuseEtcdDir(s.dataDir()) != nil
+	converting, err := recovery.Converting(home)
 	if err != nil {
-		return false
+		return nil, err
 	}
-	defer func() { _ = response.Body.Close() }()
-	var version struct{ EtcdServer string }
-	return json.NewDecoder(io.LimitReader(response.Body, 1<<10)).Decode(&version) == nil && version.EtcdServer != ""
+	if !offered && !converting {
+		return nil, s.prepareOwnDirectory(ctx, cfg, log)
+	}
+	c := &conversion{app: a, settings: s, cfg: cfg, log: log, home: home, disabled: !offered}
+	if err := c.run(ctx); err != nil {
+		return nil, explainConversion(err, s.dataDir(), c.disabled)
+	}
+	return func() error { return recovery.FinishConversion(home) }, nil
+}
+
+// explainConversion adds the state of the data directory to an error, before its next step.
+func explainConversion(err error, dir string, disabled bool) error {
+	state := "Nothing was changed"
+	if disabled {
+		state = "etcd's files are unchanged in " + recovery.DisabledEtcdDir +
+			", and docs/guides/etcd-binary.md explains how to start etcd on them again"
+	}
+	cause, next, _ := strings.Cut(err.Error(), ". Next: ")
+	return fmt.Errorf("cannot convert etcd's data in %s: %s. %s. Next: %s", dir, cause, state,
+		cmp.Or(next, "correct the cause, and start the node again"))
+}
+
+// prepareOwnDirectory prepares the start of a node that has no data of etcd.
+func (s *settings) prepareOwnDirectory(ctx context.Context, cfg *config.Config, log *slog.Logger) error {
+	if !s.hasLog {
+		if err := askPeers(ctx, cfg); err != nil {
+			return err
+		}
+	}
+	created, err := offline.LockOutEtcd(s.dataDir())
+	if created && s.hasLog {
+		log.Warn(fmt.Sprintf("the node keeps its data although %s/member was missing. Unlike with etcd, only removing the "+
+			"whole directory empties a member", s.dataDir()))
+	}
+	return err
+}
+
+// askPeers returns an error if another member runs etcd. A node that joins an existing cluster takes over the token of
+// that cluster, because etcd ignores the flag for such a node, and installers therefore omit it.
+func askPeers(ctx context.Context, cfg *config.Config) error {
+	rc, err := server.ConfigOf(cfg, &cfg.Nodes[0])
+	if err != nil {
+		return err
+	}
+	prober, err := server.NewProber(rc)
+	if err != nil {
+		return nil // starting the node reports the same error, with its exit status
+	}
+	peers := prober.Ask(ctx, rc.Nodes[1:])
+	for _, p := range peers {
+		if cfg.ExplicitBootstrap && p.ClusterID != "" {
+			cfg.ClusterID = p.ClusterID
+		}
+	}
+	return recovery.RefuseEtcdPeers(peers)
 }
 
 // inContainer reports whether the process runs under Kubernetes, Docker or Podman, or is the first of its container.

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"log/slog"
 	"os"
+	"path/filepath"
 	"runtime"
 	"slices"
 
@@ -16,9 +18,9 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/internal/term"
 	"github.com/openvstorage/arakoon-go/core/tlog"
 	"github.com/openvstorage/arakoon-go/docs"
+	"github.com/openvstorage/arakoon-go/kvstore/recovery"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/safepath"
-	"github.com/openvstorage/arakoon-go/realnet/server"
 )
 
 // Command returns the command "arakoon etcd".
@@ -53,12 +55,13 @@ mapped, ignored or refused. The global flags of arakoon do not apply.`,
 			return serve.RunNode(a, &serve.NodeOptions{Name: cfg.Nodes[0].Name, Without: without, Etcd: &serve.EtcdOptions{
 				Config: cfg, Warnings: s.warnings, Container: inContainer(),
 				LogToStdout: slices.Contains(s.list("log-outputs"), "stdout"),
+				BeforeStart: func(log *slog.Logger) (func() error, error) { return s.beforeStart(a, cfg, log) },
 			}})
 		},
 	}
 }
 
-// prepare returns the configuration of the node, and creates its directories and files once all checks have passed.
+// prepare returns the configuration of the node, and creates its directories and certificates.
 func prepare(s *settings) (*config.Config, error) {
 	var m machine
 	m.hostname, _ = os.Hostname() // cannot fail on Linux and macOS
@@ -66,30 +69,21 @@ func prepare(s *settings) (*config.Config, error) {
 	if d, err := offline.Open(s.tlogDir(), ""); err == nil {
 		m.clusterID, storedName = tlog.Owner(d, ".")
 	}
+	for _, name := range []string{recovery.EtcdDir, recovery.DisabledEtcdDir} {
+		_, err := os.Stat(filepath.Join(s.dataDir(), name, "snap"))
+		m.hasEtcdData = m.hasEtcdData || err == nil
+	}
 	cfg, err := s.translate(m)
-	if err = cmp.Or(server.RefuseEtcdDir(s.dataDir()), err); err != nil {
-		return nil, err
-	}
-	s.keepStoredName(cfg, storedName)
-	peerTLS, err := probeConfig(cfg)
-	if err == nil && m.clusterID == "" {
-		err = refuseEtcdPeers(cfg.Nodes[1:], peerTLS)
-	}
 	if err != nil {
 		return nil, err
 	}
-	return cfg, s.createFiles(m.clusterID != "")
+	s.keepStoredName(cfg, storedName)
+	s.hasLog = m.clusterID != ""
+	return cfg, s.createFiles()
 }
 
-func (s *settings) createFiles(hasLog bool) error {
-	if err := cmp.Or(safepath.MkdirAll(s.dataDir(), 0o700), safepath.MkdirAll(s.tlogDir(), 0o700)); err != nil {
-		return err
-	}
-	created, err := offline.LockOutEtcd(s.dataDir())
-	if created && hasLog {
-		s.warn("the node keeps its data although %s/member was missing. Unlike with etcd, only removing the whole "+
-			"directory empties a member", s.dataDir())
-	}
+func (s *settings) createFiles() error {
+	err := cmp.Or(safepath.MkdirAll(s.dataDir(), 0o700), safepath.MkdirAll(s.tlogDir(), 0o700))
 	for i := 0; err == nil && i < len(s.selfSigned); i++ {
 		err = s.selfSigned[i].create()
 	}

@@ -19,6 +19,7 @@ type settings struct {
 	flags      *flag.FlagSet
 	lists      map[string][]string // the elements of each list in a configuration file
 	selfSigned []selfSigned        // certificates that must be created
+	hasLog     bool                // the node has a transaction log
 	warnings   []string
 	err        error // the first error
 }

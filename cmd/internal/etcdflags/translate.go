@@ -17,7 +17,8 @@ import (
 type machine struct {
 	hostname string
 	// clusterID is the ID in the node's transaction log, or empty if the node has no log.
-	clusterID string
+	clusterID   string
+	hasEtcdData bool // etcd has run in the data directory
 }
 
 const (
@@ -57,7 +58,7 @@ func (s *settings) translate(m machine) (*config.Config, error) {
 	}
 	s.translateTLS(cfg, m.hostname)
 	s.translateClientURLs(cfg, m.hostname)
-	s.translateMembers(cfg, m.clusterID != "")
+	s.translateMembers(cfg, m.clusterID != "" || m.hasEtcdData)
 	return cfg, s.err
 }
 

@@ -2,6 +2,7 @@ package serve
 
 import (
 	"context"
+	"log/slog"
 	"slices"
 
 	"github.com/openvstorage/arakoon-go/realnet/config"
@@ -19,6 +20,9 @@ type EtcdOptions struct {
 	// Container lets root use directories that other users can change, with a warning. etcd's image runs as
 	// root, and its volumes are often writable by everyone or belong to a user of the host.
 	Container bool
+	// BeforeStart is called once the log is open, and may change Config. If ready is not nil, it is called
+	// when the node becomes ready.
+	BeforeStart func(*slog.Logger) (ready func() error, err error)
 }
 
 // load returns the current configuration.
@@ -30,9 +34,14 @@ func (o *NodeOptions) load() (*config.Config, []config.Warning, error) {
 }
 
 // announceLikeEtcd logs the messages for which scripts wait, as soon as the node is ready.
-func (r *runningNode) announceLikeEtcd() {
+func (r *runningNode) announceLikeEtcd(ready func() error) {
 	if r.node.WaitReady(context.Background()) != nil {
 		return // the node has stopped
+	}
+	if ready != nil {
+		if err := ready(); err != nil {
+			r.log.Error("failed to record the end of the conversion, which the next start repeats", "reason", err)
+		}
 	}
 	r.log.Info("ready to serve client requests")
 	for _, address := range r.section.Listen.Etcd {

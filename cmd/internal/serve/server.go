@@ -133,10 +133,15 @@ func RunNode(a *term.App, o *NodeOptions) error {
 	for _, w := range warnings {
 		log.Warn(w.Text, "file", w.File, "line", w.Line)
 	}
+	var ready func() error
 	if o.Etcd != nil {
 		for _, text := range o.Etcd.Warnings {
 			log.Warn(text)
 		}
+		if ready, err = o.Etcd.BeforeStart(log.Logger); err != nil {
+			return term.WithExitCode(term.ExitConfig, term.WithFileAdvice(err))
+		}
+		n = &cfg.Nodes[0]
 	}
 	rc, err := ServerConfig(cfg, n, o, log)
 	if err != nil {
@@ -162,7 +167,7 @@ func RunNode(a *term.App, o *NodeOptions) error {
 		printQuickStart(a, cfg, n)
 	}
 	if o.Etcd != nil {
-		go r.announceLikeEtcd()
+		go r.announceLikeEtcd(ready)
 	}
 	replayEarlySignal(a, signals)
 	return serve(a, r, signals)

@@ -4,6 +4,7 @@
 package systemd
 
 import (
+	"fmt"
 	"net"
 	"os"
 	"time"
@@ -24,4 +25,10 @@ func notify(message string) error {
 	_ = c.SetWriteDeadline(time.Now().Add(sendTimeout)) // fails only on a closed socket
 	_, err = c.Write([]byte(message))
 	return err
+}
+
+// ExtendStart sets the status line of a node that is still starting, and asks systemd to wait for the given time.
+func ExtendStart(status string, wait time.Duration) {
+	// Without systemd, or if it misses the message, the node is no worse off than without the request.
+	_ = notify(fmt.Sprintf("EXTEND_TIMEOUT_USEC=%d\nSTATUS=%s", wait.Microseconds(), status))
 }

@@ -1,0 +1,169 @@
+package etcdflags
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/openvstorage/arakoon-go/cmd/internal/backupcmd"
+	"github.com/openvstorage/arakoon-go/cmd/internal/datafile"
+	"github.com/openvstorage/arakoon-go/cmd/internal/systemd"
+	"github.com/openvstorage/arakoon-go/cmd/internal/term"
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/disk"
+	"github.com/openvstorage/arakoon-go/kvstore/recovery"
+	"github.com/openvstorage/arakoon-go/realnet/config"
+	"github.com/openvstorage/arakoon-go/realnet/peer"
+	"github.com/openvstorage/arakoon-go/realnet/server"
+)
+
+const (
+	// probeInterval is the time between two rounds of probes.
+	probeInterval = 200 * time.Millisecond
+	// refusalDelay is the time for which a member that refuses still responds to probes. Without it, the other
+	// members would wait for its offer instead of refusing too.
+	refusalDelay = 10 * probeInterval
+	// reportInterval is the time after which a converting node repeats its state in the log.
+	reportInterval = 10 * time.Second
+)
+
+// conversion runs a recovery.Conversion with the real files and peers.
+type conversion struct {
+	app      *term.App
+	settings *settings
+	cfg      *config.Config
+	log      *slog.Logger
+	home     disk.Disk
+	disabled bool // etcd's directory has been renamed
+
+	lastReport string
+	reportedAt time.Time
+}
+
+// run converts etcd's directory, or waits for the member that does. Afterwards, cfg describes the node that must start.
+func (c *conversion) run(ctx context.Context) error {
+	s := c.settings
+	path := filepath.Join(s.dataDir(), recovery.DisabledEtcdDir)
+	if _, err := os.Lstat(path); err == nil && !c.disabled {
+		return recovery.BothKinds(recovery.DisabledEtcdDir)
+	}
+	if !c.disabled {
+		path = filepath.Join(s.dataDir(), recovery.EtcdDir)
+	}
+	progress := func(step recovery.Step, _, _ int64) error {
+		c.report(map[recovery.Step]string{
+			recovery.StepChecking: "checking etcd's database", recovery.StepLoading: "loading etcd's database"}[step])
+		return ctx.Err()
+	}
+	db, err := backupcmd.OpenEtcdDatabase(filepath.Join(path, "snap", "db"))
+	if err != nil {
+		return err
+	}
+	defer db.Close()
+	inFlags := server.NodesOf(c.cfg)[1:]
+	offer, err := s.readEtcdDir(path, db, c.cfg, progress)
+	if err != nil {
+		return err
+	}
+	c.cfg.ExplicitBootstrap = true // the flags of a cluster's first member often name only that member
+	rc, err := server.ConfigOf(c.cfg, &c.cfg.Nodes[0])
+	if err != nil {
+		return err
+	}
+	files, err := rc.Files()
+	if err != nil || c.disabled && !recovery.ClusterOf(files).IsZero() {
+		return err
+	}
+	c.warnAbout(db)
+	offer.Name = rc.Name
+	offer.Address = rc.Nodes[0].LogAddress()
+	offer.Disabled = c.disabled
+	state, err := recovery.BeginConversion(c.home, offer, recovery.RestoreOptions{
+		Backup: recovery.FromKeySpace(db, core.WallTimeOf(db.Info.ModTime())), Files: files, ClusterID: c.cfg.ClusterID,
+		Store: datafile.RecoveryOptions(c.app, c.cfg), Progress: progress,
+	})
+	if err != nil {
+		return err
+	}
+	rc.Log = c.log
+	return c.exchange(ctx, state, rc, inFlags)
+}
+
+func (c *conversion) warnAbout(db *backupcmd.EtcdSnapshot) {
+	for _, text := range db.Warnings() {
+		c.log.Warn(text)
+	}
+	if s := db.Snapshot; s.Users.Count+s.Roles.Count > 0 {
+		c.log.Warn("etcd's users and roles are not converted. They had no effect, because authentication was disabled")
+	}
+}
+
+// exchange offers the directory to the other members and probes them, until the node has a cluster to start in.
+// It also probes the nodes that only the flags list, because they may be running a cluster.
+func (c *conversion) exchange(ctx context.Context, state *recovery.Conversion, rc server.Config, inFlags peer.Nodes) error {
+	prober, err := server.NewProber(rc)
+	if err != nil {
+		return err
+	}
+	var published atomic.Pointer[recovery.Offer]
+	published.Store(new(state.Offer))
+	stop, err := prober.Answer(published.Load)
+	if err != nil {
+		return err
+	}
+	defer stop()
+	members := rc.Nodes[1:]
+	others := slices.DeleteFunc(inFlags, func(n peer.Node) bool { return members.Find(n.Name) != nil })
+	for ; ctx.Err() == nil; time.Sleep(probeInterval) {
+		peers := prober.Ask(ctx, slices.Concat(members, others))
+		for i := range members {
+			peers[i].IsMember = true
+		}
+		verdict, err := state.Step(peers, time.Now(), func(b []byte) { _, _ = rand.Read(b) })
+		published.Store(new(state.Offer))
+		c.disabled = state.Offer.Disabled
+		switch {
+		case err != nil:
+			if verdict.Refused {
+				time.Sleep(refusalDelay)
+			}
+			return err
+		case verdict.ClusterID != "":
+			c.cfg.ClusterID = verdict.ClusterID
+			c.log.Info("starting in the converted cluster. etcd's files are kept in " + recovery.DisabledEtcdDir)
+			return nil
+		}
+		c.report(describeWait(verdict))
+	}
+	return ctx.Err()
+}
+
+func describeWait(v recovery.Verdict) string {
+	if len(v.Missing) == 0 {
+		return "waiting for " + v.Founder + ", whose database was chosen"
+	}
+	var names []string
+	for _, p := range v.Missing {
+		names = append(names, fmt.Sprintf("%s (%s)", p.Name, cmp.Or(p.Problem, "it runs without etcd's data")))
+	}
+	return "waiting until all members run Arakoon on their etcd directories. Missing: " + strings.Join(names, ", ")
+}
+
+// report logs the state of the conversion if it has changed, and from time to time. It also keeps systemd from
+// stopping a node that converts a large database.
+func (c *conversion) report(state string) {
+	if state != c.lastReport || time.Since(c.reportedAt) >= reportInterval {
+		c.log.Info("converting etcd's data: " + state)
+		systemd.ExtendStart(state, 6*reportInterval)
+		c.lastReport = state
+		c.reportedAt = time.Now()
+	}
+}

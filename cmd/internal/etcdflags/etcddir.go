@@ -1,0 +1,117 @@
+package etcdflags
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"hash"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/openvstorage/arakoon-go/cmd/internal/backupcmd"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/kvstore/recovery"
+	"github.com/openvstorage/arakoon-go/realnet/config"
+	"github.com/openvstorage/arakoon-go/realnet/etcdsnapshot"
+)
+
+// readEtcdDir checks the whole etcd directory at path, whose database is db. It returns the offer without its
+// address, and replaces the members in cfg by those of the directory.
+func (s *settings) readEtcdDir(
+	path string, db *backupcmd.EtcdSnapshot, cfg *config.Config, progress recovery.Progress,
+) (o recovery.Offer, err error) {
+	walDir := cmp.Or(s.get("wal-dir"), filepath.Join(path, "wal"))
+	wal, err := etcdsnapshot.ReadWAL(os.DirFS(walDir))
+	if err != nil {
+		return o, fmt.Errorf("cannot read etcd's log in %s: %w. Next: check --wal-dir. Otherwise %s", walDir, err, repairEtcd)
+	}
+	if _, err := db.Check(progress); err != nil {
+		return o, err
+	}
+	contents := &db.Snapshot.Contents
+	self := slices.IndexFunc(contents.Members, func(m etcdsnapshot.Member) bool { return m.ID == wal.Member })
+	switch {
+	case contents.AuthEnabled:
+		return o, errors.New("etcd has authentication enabled, and its users cannot be converted yet. " +
+			"Next: keep running etcd, or move the data as in docs/guides/migrating-from-etcd.md")
+	case slices.Contains(contents.Alarms.First, etcdsnapshot.AlarmCorrupt):
+		return o, errors.New("etcd has raised the alarm CORRUPT, so the data of its members differ. " +
+			"Next: start etcd, replace the corrupt member, and disarm the alarm")
+	case self < 0:
+		return o, fmt.Errorf("etcd's database does not list this member, %x. Next: if it was removed, empty the directory. "+
+			"Otherwise %s", wal.Member, recovery.RestartEtcd)
+	}
+	o = recovery.Offer{
+		Learner: contents.Members[self].Learner, Cluster: fmt.Sprint(wal.Cluster, contents.Members),
+		Applied: contents.Applied, Commit: wal.Commit, Last: wal.Last, LastUpdate: wal.LastUpdate,
+	}
+	if wal.Term <= 1 && len(contents.Members) > 1 { // the first election leads to term 2
+		digest := keySpaceDigest{sha256.New()}
+		if err := db.Save(digest, progress); err != nil {
+			return o, err
+		}
+		o.Snapshot = fmt.Sprintf("%x", digest.Sum(nil))
+	}
+	s.useMembers(cfg, contents.Members, self)
+	return o, s.err
+}
+
+const repairEtcd = "start etcd again, and replace this member if it fails too"
+
+// useMembers replaces the other nodes of cfg by etcd's members, among which the local one has the index self.
+// etcd ignores --initial-cluster once it has data, so that flag may be outdated or missing.
+func (s *settings) useMembers(cfg *config.Config, members []etcdsnapshot.Member, self int) {
+	const cluster = "initial-cluster"
+	cfg.Nodes = cfg.Nodes[:1:1]
+	if len(members) == 1 {
+		return // "etcdutl snapshot restore" records a default name and URL unless it is given others
+	}
+	names := map[string]bool{"": true}
+	for i, m := range members {
+		if names[m.Name] {
+			s.err = cmp.Or(s.err, fmt.Errorf("etcd's member %x has never started, or has the name of another member. "+
+				"Next: start etcd, and remove that member or start it with a --name of its own", m.ID))
+		}
+		names[m.Name] = true
+		n := config.Node{Name: m.Name, Learner: m.Learner}
+		for _, text := range m.PeerURLs {
+			s.addPeerURL(&n, cluster, s.parseURL(cluster, text))
+		}
+		if i != self {
+			cfg.Nodes = append(cfg.Nodes, n)
+			continue
+		}
+		// Later starts take both values from the flags, and a node with another address assumes that it has moved.
+		own := &cfg.Nodes[0]
+		own.Learner = m.Learner
+		if own.Name != n.Name || own.MessagingPort != n.MessagingPort || !sameElements(own.IPs, n.IPs) {
+			s.err = cmp.Or(s.err, fmt.Errorf("the flags give this member another name or peer URL than etcd's data. "+
+				"Next: pass --name %q --initial-advertise-peer-urls %q", m.Name, strings.Join(m.PeerURLs, ",")))
+		}
+	}
+	s.completeMembers(cfg)
+}
+
+func sameElements(a, b []string) bool {
+	return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
+}
+
+// keySpaceDigest is an mvcc.Saver that hashes a key space.
+type keySpaceDigest struct{ hash.Hash }
+
+func (d keySpaceDigest) Revision(revision int64) error { return d.add(revision) }
+
+func (d keySpaceDigest) Lease(l mvcc.Lease) error { return d.add(l.ID, l.TTL) }
+
+func (d keySpaceDigest) Entry(e mvcc.Entry) error {
+	_, _ = d.Write(e.Value) // a hash never fails
+	return d.add(e.Key, len(e.Key), len(e.Value), e.CreateRevision, e.ModRevision, e.Version, e.Lease)
+}
+
+func (d keySpaceDigest) add(fields ...any) error {
+	_, err := fmt.Fprintln(d, fields...)
+	return err
+}

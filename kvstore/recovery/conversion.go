@@ -1,0 +1,173 @@
+package recovery
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/disk"
+	"github.com/openvstorage/arakoon-go/core/replica"
+)
+
+// This file converts the data directories of a stopped etcd cluster. One member, the founder, restores its
+// database as a new cluster, and the others join that cluster empty. Each member passes through three states:
+//
+//	offered    etcd's directory is untouched, so the operator can still start etcd on it
+//	disabled   etcd's directory is renamed, and conversionMarker exists
+//	converted  the node has joined the cluster, and conversionMarker is removed
+//
+// A member disables its directory once all members have made offers from which a founder can be chosen. The
+// founder acts only once all members are disabled. Until then etcd could run again on a majority, and acknowledge
+// updates that the founder's database lacks. A disabled directory never changes, so the choice, which is a
+// function of all directories, is the same on every member and after every crash.
+const (
+	// EtcdDir is the name of etcd's directory within a data directory, and DisabledEtcdDir is its name after a
+	// conversion has begun.
+	EtcdDir         = "member"
+	DisabledEtcdDir = "member.etcd"
+
+	conversionMarker = "CONVERSION"
+)
+
+// lockOutText is the content of the file that takes the place of EtcdDir.
+const lockOutText = `This directory holds the data of Arakoon, which etcd cannot read. This file makes etcd refuse to start,
+because it would otherwise serve an empty store. See docs/guides/etcd-binary.md for the way back to etcd.
+Removing this file does not remove the data. To empty the node, remove the whole directory.
+`
+
+// Conversion converts the etcd directory of one member. It is not safe for concurrent use.
+type Conversion struct {
+	// Offer describes the directory. Step sets its field Disabled.
+	Offer Offer
+
+	home    disk.Disk
+	restore RestoreOptions
+}
+
+// BeginConversion resumes or begins a conversion. home is the data directory, and offer.Disabled must be true if
+// EtcdDir has already been renamed. restore must specify the Backup, the Files, the ClusterID and the Store. The
+// caller must keep etcd from opening the directory. A disabled member whose files already belong to a cluster (see
+// ClusterOf) needs no Conversion.
+func BeginConversion(home disk.Disk, offer Offer, restore RestoreOptions) (*Conversion, error) {
+	c := &Conversion{Offer: offer, home: home, restore: restore}
+	if offer.Disabled {
+		// The previous process may have died before the rename was durable. Peers must not see the offer until it is.
+		return c, LockOutEtcd(home)
+	}
+	found, err := stateFiles(restore.Files)
+	if len(found) > 0 {
+		return nil, BothKinds(found[0].Path)
+	}
+	return c, err
+}
+
+// Converting reports whether a conversion has begun in the data directory, and FinishConversion has not been called.
+// Such a node must not bootstrap a cluster, and its flags may not list all members.
+func Converting(home disk.Disk) (bool, error) { return exists(home, conversionMarker) }
+
+// FinishConversion makes the node ignore etcd's files from now on. It must be called once the node belongs to a
+// cluster. Otherwise members whose own files are lost later would convert the outdated directories again.
+func FinishConversion(home disk.Disk) error {
+	return removeDurably(replica.File{Disk: home, Path: conversionMarker})
+}
+
+// Verdict is the result of Conversion.Step.
+type Verdict struct {
+	// ClusterID is the ID of the cluster in which the node must start now. It is empty while the node must wait.
+	ClusterID string
+	// Missing lists the members that have made no offer.
+	Missing []Peer
+	// Founder names the chosen member, or is empty.
+	Founder string
+	// Refused is true if Step has failed because of the offers, which the other members then refuse too.
+	Refused bool
+}
+
+// Step advances the conversion as far as the responses of the peers permit. They must include all other members of
+// the etcd cluster, and may be outdated. If this member is the founder, Step restores the database, for which now
+// is the wall-clock time. After an error, the node must exit.
+func (c *Conversion) Step(peers []Peer, now time.Time, random func([]byte)) (v Verdict, err error) {
+	// Only the founder can have created a cluster among the members, and it has waited for this directory.
+	joinable := slices.IndexFunc(peers, func(p Peer) bool { return p.IsMember && p.ClusterID != "" })
+	if joinable >= 0 && c.Offer.Disabled {
+		return Verdict{ClusterID: peers[joinable].ClusterID}, nil
+	}
+	offers, missing, err := collectOffers(c.Offer, peers)
+	if err == nil && len(missing) == 0 {
+		v.Founder, err = chooseFounder(offers)
+	}
+	if v.Founder == "" {
+		return Verdict{Missing: missing, Refused: err != nil && len(peers) > 0}, err
+	}
+	if err := c.disable(); err != nil {
+		return v, fmt.Errorf("cannot disable etcd's directory: %w. Next: correct the cause, and start the node again", err)
+	}
+	stillOffered := func(o Offer) bool { return o.Name != c.Offer.Name && !o.Disabled }
+	if v.Founder != c.Offer.Name || slices.ContainsFunc(offers, stillOffered) {
+		return v, nil
+	}
+	v.ClusterID = c.restore.ClusterID
+	return v, c.found(offers, now, random)
+}
+
+// BothKinds returns the error for a data directory that holds EtcdDir beside the named file of a node. Either of
+// them may be outdated, for example after an incomplete way back to etcd.
+func BothKinds(file string) error {
+	return fmt.Errorf("the directory holds etcd's data in %s, and also %s from Arakoon. Next: to use etcd's data, move "+
+		"everything else to a safe place. To use Arakoon's data, move %[1]s away", EtcdDir, file)
+}
+
+func (c *Conversion) disable() error {
+	if c.Offer.Disabled {
+		return nil
+	}
+	// The marker must be durable first. A node that found neither the marker nor EtcdDir would start empty.
+	if err := writeDurably(c.home, conversionMarker, ""); err != nil {
+		return err
+	}
+	if err := c.home.Rename(EtcdDir, DisabledEtcdDir); err != nil {
+		return err
+	}
+	if err := LockOutEtcd(c.home); err != nil {
+		return err
+	}
+	c.Offer.Disabled = true
+	return nil
+}
+
+// LockOutEtcd durably creates a regular file named EtcdDir in a data directory, on which etcd then refuses to start.
+func LockOutEtcd(home disk.Disk) error { return writeDurably(home, EtcdDir, lockOutText) }
+
+func writeDurably(d disk.Disk, name, text string) error {
+	f, err := d.Create(name)
+	if err != nil {
+		return err
+	}
+	_, err = f.WriteAt([]byte(text), 0)
+	return errors.Join(err, f.Sync(), f.Close(), d.SyncDir("."))
+}
+
+// found restores the database as a cluster of the members that have made the offers. A crash before the restore has
+// put the store in place leaves a disabled member, which is chosen again.
+func (c *Conversion) found(offers []Offer, now time.Time, random func([]byte)) (err error) {
+	o := c.restore
+	o.Founder = c.Offer.Name
+	for _, offer := range offers {
+		member := core.Member{Name: offer.Name, Address: offer.Address}
+		if offer.Learner {
+			o.Learners = append(o.Learners, member)
+		} else {
+			o.Voters = append(o.Voters, member)
+		}
+	}
+	r, err := BeginRestore(o)
+	if err != nil {
+		return err
+	}
+	if err = r.Prepare(random); err == nil {
+		_, err = r.Commit(now, random)
+	}
+	return errors.Join(err, r.Close())
+}

@@ -1,0 +1,123 @@
+package recovery
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Offer describes the data directory of one member of a stopped etcd cluster. Its indexes are those of etcd's log.
+// Members exchange it as JSON, so the names of its fields must not change.
+type Offer struct {
+	Name    string
+	Address string // the member's core.Member.Address in the new cluster
+	Learner bool
+	// Cluster is a text that identifies etcd's cluster and all of its members, as this directory records them.
+	Cluster string
+	// Snapshot identifies the keys and leases of a directory that has never had a leader, such as the output of
+	// "etcdutl snapshot restore". It is empty for any other directory.
+	Snapshot string
+
+	Applied    uint64 // last index that the database contains
+	Commit     uint64 // an index that the member has known to be committed
+	Last       uint64 // last index in the write-ahead log
+	LastUpdate uint64 // like Last, but without the empty entries with which leaders begin their terms
+
+	// Disabled is true once etcd can no longer start on the directory, even after a power loss.
+	Disabled bool
+}
+
+// Peer is the response of the process at the peer URL of another member. At most one of EtcdServer, ClusterID and
+// Offer is set. Like Offer, it is exchanged as JSON.
+type Peer struct {
+	EtcdServer string // version of etcd, if the process is etcd
+	ClusterID  string // set by a node that belongs to a cluster
+	Offer      *Offer // set by a node that is converting its directory
+
+	// The node that asks sets the remaining fields.
+
+	Name string `json:"-"`
+	// IsMember is true if the local etcd directory lists the peer, and false if only the flags do.
+	IsMember bool `json:"-"`
+	// Problem describes why there is no response, or is empty.
+	Problem string `json:"-"`
+}
+
+// RefuseEtcdPeers returns an error if one of the peers runs etcd. Safety does not depend on it, because neither a
+// conversion nor a bootstrap proceeds without all members. The error halts a rollout that replaces one member at a time.
+func RefuseEtcdPeers(peers []Peer) error {
+	for _, p := range peers {
+		if p.EtcdServer != "" {
+			return fmt.Errorf("member %s runs etcd. Arakoon cannot replace members one at a time, because its peer "+
+				"protocol differs. Next: stop etcd on all members before you start Arakoon, or start etcd here again", p.Name)
+		}
+	}
+	return nil
+}
+
+// collectOffers returns the offers of all members sorted by name, or the members that have made none.
+func collectOffers(own Offer, peers []Peer) (offers []Offer, missing []Peer, err error) {
+	offers = append(offers, own)
+	for _, p := range peers {
+		switch {
+		case p.ClusterID != "":
+			return nil, nil, fmt.Errorf("member %s already runs in an Arakoon cluster, beside which etcd's data must not "+
+				"found another. Next: to join that cluster, empty this directory, and pass --initial-cluster-state existing. "+
+				"To replace it, stop all of its members and restore each of them", p.Name)
+		case !p.IsMember:
+		case p.Offer == nil:
+			missing = append(missing, p)
+		case p.Offer.Name != p.Name || p.Offer.Cluster != own.Cluster:
+			// The voters decide what can be committed, so the rule of chooseFounder needs agreement about them.
+			return nil, nil, fmt.Errorf("the directory of %s lists other members than this one, or belongs to another "+
+				"cluster. Next: if you have restored a snapshot, restore it on all members with the same --initial-cluster "+
+				"and token. Otherwise %s", p.Name, RestartEtcd)
+		case p.Offer.Snapshot != own.Snapshot:
+			// A restore resets the index, so the highest index would not identify the newest data.
+			return nil, nil, fmt.Errorf("the directories of %s and %s were not restored from the same snapshot. "+
+				"Next: restore one snapshot on all members", own.Name, p.Name)
+		default:
+			offers = append(offers, *p.Offer)
+		}
+	}
+	slices.SortFunc(offers, func(a, b Offer) int { return strings.Compare(a.Name, b.Name) })
+	return offers, missing, RefuseEtcdPeers(peers)
+}
+
+// RestartEtcd is the next step for directories that etcd has left incomplete or unequal.
+const RestartEtcd = "start etcd once more on all members, wait until all are healthy, and stop them cleanly"
+
+// chooseFounder returns the name of the voter with the most advanced database, provided that this database
+// contains every update that etcd can have committed. Replaying the rest of a log would need all of etcd's logic.
+func chooseFounder(offers []Offer) (string, error) {
+	voters := slices.DeleteFunc(slices.Clone(offers), func(o Offer) bool { return o.Learner })
+	if len(voters) == 0 {
+		return "", errors.New("etcd's directories list no voter. Next: " + RestartEtcd)
+	}
+	best := slices.MaxFunc(voters, func(a, b Offer) int { return cmp.Compare(a.Applied, b.Applied) })
+	// Learners count as holders, because some versions of etcd fail to record a promotion in the database.
+	var reaching, ahead int
+	var commitAhead bool
+	for _, o := range offers {
+		if o.Last >= best.Applied {
+			reaching++
+		}
+		if o.LastUpdate > best.Applied {
+			ahead++
+			commitAhead = commitAhead || o.Commit > best.Applied
+		}
+	}
+	switch majority := len(voters)/2 + 1; {
+	case ahead >= majority || commitAhead:
+		// An update is committed once a majority has logged it, and etcd writes its database only later.
+		return "", fmt.Errorf("etcd's logs hold updates that may have been acknowledged, but that no database contains "+
+			"(the best, on %s, ends at index %d). Next: %s", best.Name, best.Applied, RestartEtcd)
+	case reaching < majority:
+		// The index then belongs to another history, such as the one before a restore of the other members.
+		return "", fmt.Errorf("the database of %s ends at index %d, which the logs of a majority do not reach. "+
+			"Next: check that its directory belongs to this cluster. Then %s", best.Name, best.Applied, RestartEtcd)
+	}
+	return best.Name, nil
+}
