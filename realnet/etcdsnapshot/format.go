@@ -21,7 +21,7 @@ const (
 	bucketMeta           = "meta"
 	bucketAlarm          = "alarm"
 	bucketCluster        = "cluster"
-	bucketMembers        = "members"
+	bucketMembers        = "members" // hexadecimal ID -> Member as JSON
 	bucketMembersRemoved = "members_removed"
 	bucketAuth           = "auth"
 	bucketUsers          = "authUsers"
@@ -37,6 +37,9 @@ const (
 	metaScheduledCompaction = "scheduledCompactRev"
 	metaFinishedCompaction  = "finishedCompactRev"
 )
+
+// metaConsistentIndex is the key of bucketMeta that holds the index of the last applied log entry (u64, big-endian).
+const metaConsistentIndex = "consistent_index"
 
 // A position identifies one change to one key. It is the key of an entry in bucketKey.
 type position struct {

@@ -101,6 +101,36 @@ func openDatabase(file io.ReaderAt, size int64) (*database, error) {
 	return first, nil
 }
 
+// recoverDatabase is like openDatabase, but accepts one invalid header. bbolt overwrites the older header to
+// commit a transaction, so the other header describes the database if a crash interrupts that write.
+func recoverDatabase(file io.ReaderAt, size int64) (*database, error) {
+	first, err := readHeader(file, 0, size)
+	if err == errInvalidHeader {
+		return findSecondHeader(file, size)
+	}
+	if err != nil {
+		return nil, err
+	}
+	db, err := openDatabase(file, size)
+	if err == errInvalidHeader {
+		return first, nil
+	}
+	return db, err
+}
+
+// findSecondHeader tries every page size, because the first header cannot supply it.
+func findSecondHeader(file io.ReaderAt, size int64) (*database, error) {
+	for offset := int64(sectorSize); offset <= maxPageSize && offset < size; offset *= 2 {
+		db, err := readHeader(file, offset, size)
+		if err != errInvalidHeader && (err != nil || db.pageSize == offset) {
+			return db, err
+		}
+	}
+	return nil, damaged("it has no valid header")
+}
+
+var errInvalidHeader = damaged("one of its headers is invalid")
+
 func readHeader(file io.ReaderAt, offset, size int64) (*database, error) {
 	if offset+headerSize > size {
 		return nil, damaged("it is truncated within its headers")
@@ -119,7 +149,7 @@ func readHeader(file io.ReaderAt, offset, size int64) (*database, error) {
 	d.transaction = le.Uint64(b[headerTransactionAt:])
 	switch {
 	case !HasMagic(b) || sum.Sum64() != le.Uint64(b[headerChecksumAt:]):
-		return nil, damaged("the header at offset %d is invalid", offset)
+		return nil, errInvalidHeader
 	case le.Uint32(b[headerVersionAt:]) != databaseVersion:
 		return nil, damaged("it has the unknown bbolt format %d", le.Uint32(b[headerVersionAt:]))
 	case d.pageSize < sectorSize || d.pageSize > maxPageSize || bits.OnesCount64(uint64(d.pageSize)) != 1:

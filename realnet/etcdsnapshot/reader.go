@@ -2,10 +2,14 @@ package etcdsnapshot
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
+	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
@@ -20,8 +24,34 @@ var (
 	ErrOverLimit = errors.New("exceeds a limit of Arakoon")
 )
 
+// damageError wraps ErrDamaged.
+type damageError struct {
+	reason string
+	bare   bool // the file is a bare database instead of a snapshot
+}
+
+// Error implements error.
+func (e damageError) Error() string {
+	if e.bare {
+		return "is a damaged etcd database: " + e.reason
+	}
+	return ErrDamaged.Error() + ": " + e.reason
+}
+
+// Unwrap returns ErrDamaged.
+func (e damageError) Unwrap() error { return ErrDamaged }
+
 func damaged(format string, args ...any) error {
-	return fmt.Errorf("%w: %s", ErrDamaged, fmt.Sprintf(format, args...))
+	return damageError{reason: fmt.Sprintf(format, args...)}
+}
+
+// inDatabase rewords an error for a bare database.
+func inDatabase(err error) error {
+	if damage, ok := err.(damageError); ok {
+		damage.bare = true
+		return damage
+	}
+	return err
 }
 
 func overLimit(format string, args ...any) error {
@@ -38,7 +68,7 @@ func readError(err error) error {
 	return err
 }
 
-// Contents describes a snapshot.
+// Contents describes a snapshot or a bare database.
 type Contents struct {
 	Revision int64
 	Keys     int64 // number of keys that exist at Revision
@@ -57,9 +87,26 @@ type Contents struct {
 	History      int64 // number of earlier versions and deletions
 	AuthEnabled  bool
 	Users, Roles Names
-	Members      int64
-	Alarms       Names // the type of each active alarm, such as AlarmCorrupt
+	Members      []Member // sorted by ID
+	Alarms       Names    // the type of each active alarm, such as AlarmCorrupt
+	// Applied is etcd's consistent index, or 0 if the file has none. The data includes the effects of all
+	// log entries up to this index.
+	Applied uint64
 }
+
+// Member describes a member of an etcd cluster.
+type Member struct {
+	ID       uint64   `json:"id"`
+	Name     string   `json:"name"` // empty if the member was added but has never started
+	PeerURLs []string `json:"peerURLs"`
+	Learner  bool     `json:"isLearner"`
+}
+
+// These limits bound the memory for Contents.Members.
+const (
+	maxMembers     = 1024
+	maxMemberBytes = 16 << 10
+)
 
 // AlarmCorrupt is the alarm that etcd raises when the data of its members differ.
 const AlarmCorrupt = "CORRUPT"
@@ -82,7 +129,7 @@ func (n *Names) add(name []byte) {
 	}
 }
 
-// Snapshot is a snapshot file that has passed all checks. It is not safe for concurrent use.
+// Snapshot is a snapshot file or a bare database that has passed all checks. It is not safe for concurrent use.
 type Snapshot struct {
 	Contents
 
@@ -90,6 +137,7 @@ type Snapshot struct {
 	buckets    map[string]extent
 	leases     map[int64]leaseUse
 	batchBytes int
+	bare       bool
 }
 
 // leaseUse counts the keys that are attached to a lease, and their bytes.
@@ -111,8 +159,31 @@ func read(file io.ReaderAt, size int64, batchBytes int) (*Snapshot, error) {
 	if err := verifyChecksum(file, size); err != nil {
 		return nil, err
 	}
+	return readContents(db, batchBytes)
+}
+
+// ReadDatabase is like Read for the bare database member/snap/db, which has no checksum. No process may be
+// writing the file. Damage within a key or a value cannot be detected.
+//
+// The error wraps ErrDamaged or ErrOverLimit, or is an error of file.
+func ReadDatabase(file io.ReaderAt, size int64) (*Snapshot, error) {
+	db, err := recoverDatabase(file, size)
+	if err != nil {
+		return nil, inDatabase(err)
+	}
+	s, err := readContents(db, defaultBatchBytes)
+	if err != nil {
+		return nil, inDatabase(err)
+	}
+	s.bare = true
+	return s, nil
+}
+
+func readContents(db *database, batchBytes int) (*Snapshot, error) {
 	s := &Snapshot{db: db, buckets: map[string]extent{}, leases: map[int64]leaseUse{}, batchBytes: batchBytes}
-	for _, step := range []func() error{s.findBuckets, s.readLeases, s.countKeys, s.readCompaction, s.readAuth, s.readCluster} {
+	steps := []func() error{s.findBuckets, s.readLeases, s.countKeys, s.readCompaction, s.readApplied, s.readAuth,
+		s.readMembers, s.readAlarms}
+	for _, step := range steps {
 		if err := step(); err != nil {
 			return nil, err
 		}
@@ -250,6 +321,22 @@ func (s *Snapshot) readCompaction() error {
 	})
 }
 
+func (s *Snapshot) readApplied() error {
+	return s.each(bucketMeta, func(e element) error {
+		if string(e.key) != metaConsistentIndex {
+			return nil
+		}
+		if e.value.size != 8 {
+			return damaged("its consistent index has %d bytes", e.value.size)
+		}
+		value, err := s.db.readSmall(e)
+		if err == nil {
+			s.Applied = binary.BigEndian.Uint64(value)
+		}
+		return err
+	})
+}
+
 // authEnabledKey is the key in bucketAuth whose value is the byte 1 if authentication is enabled.
 const authEnabledKey = "authEnabled"
 
@@ -277,14 +364,27 @@ func (s *Snapshot) listKeys(bucket string, names *Names) error {
 	})
 }
 
-func (s *Snapshot) readCluster() error {
-	err := s.each(bucketMembers, func(element) error {
-		s.Members++
+func (s *Snapshot) readMembers() error {
+	err := s.each(bucketMembers, func(e element) error {
+		if len(s.Members) == maxMembers || e.value.size > maxMemberBytes {
+			return overLimit("it has more than %d members, or a member of more than %d bytes", maxMembers, maxMemberBytes)
+		}
+		value, err := s.db.read(e.value, 0)
+		if err != nil {
+			return err
+		}
+		var m Member
+		if json.Unmarshal(value, &m) != nil || string(e.key) != fmt.Sprintf("%x", m.ID) {
+			return damaged("the entry of member %.40q is malformed", e.key)
+		}
+		s.Members = append(s.Members, m)
 		return nil
 	})
-	if err != nil {
-		return err
-	}
+	slices.SortFunc(s.Members, func(a, b Member) int { return cmp.Compare(a.ID, b.ID) })
+	return err
+}
+
+func (s *Snapshot) readAlarms() error {
 	return s.each(bucketAlarm, func(e element) error {
 		s.Alarms.add([]byte(alarmType(e.key)))
 		return nil
@@ -308,6 +408,13 @@ func alarmType(encoded []byte) string {
 // Save passes the revision, then all leases, and then all keys in ascending order to a Saver. It returns
 // the first error of the Saver or the file.
 func (s *Snapshot) Save(to mvcc.Saver) error {
+	if s.bare {
+		return inDatabase(s.save(to))
+	}
+	return s.save(to)
+}
+
+func (s *Snapshot) save(to mvcc.Saver) error {
 	if err := to.Revision(s.Revision); err != nil {
 		return err
 	}

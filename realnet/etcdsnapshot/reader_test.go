@@ -143,7 +143,12 @@ func TestRead_SnapshotsOfEveryEtcdRelease(t *testing.T) {
 				{Key: "large", Value: bytes.Repeat([]byte("v"), 10000), CreateRevision: 11, ModRevision: 11, Version: 1},
 				{Key: "leased", Value: []byte("x"), CreateRevision: 10, ModRevision: 10, Version: 1, Lease: 7},
 			}}, x)
-			require.Equal(t, Contents{Revision: 13, Keys: 4, Bytes: 10023, Leases: 2, History: 7, AuthEnabled: true, Members: 1,
+			require.Len(t, contents.Members, 1)
+			require.Len(t, contents.Members[0].PeerURLs, 1)
+			require.NotEmpty(t, contents.Members[0].Name)
+			require.Greater(t, contents.Applied, uint64(13))
+			require.Equal(t, Contents{Revision: 13, Keys: 4, Bytes: 10023, Leases: 2, History: 7, AuthEnabled: true,
+				Members: contents.Members, Applied: contents.Applied,
 				Users: Names{2, []string{"app", "root"}}, Roles: Names{1, []string{"root"}}, Alarms: Names{1, []string{"NOSPACE"}}}, contents)
 		})
 	}

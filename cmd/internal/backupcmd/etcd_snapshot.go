@@ -157,7 +157,7 @@ func (e *EtcdSnapshot) LeftOutLines() []string {
 		leaseTime,
 		fmt.Sprintf("etcd's users: %s.", describeNames(s.Users)),
 		fmt.Sprintf("etcd's roles: %s.", describeNames(s.Roles)),
-		fmt.Sprintf("etcd's members: %d.", s.Members),
+		fmt.Sprintf("etcd's members: %d.", len(s.Members)),
 		fmt.Sprintf("etcd's alarms: %s.", describeNames(s.Alarms)),
 	}
 }
@@ -208,5 +208,5 @@ func (e *EtcdSnapshot) Object() term.Object {
 	}
 	return term.Object{"auth_enabled": s.AuthEnabled, "keys_without_lease": names(s.Orphans),
 		"left_out": term.Object{"history": s.History, "users": names(s.Users), "roles": names(s.Roles),
-			"members": s.Members, "alarms": names(s.Alarms)}}
+			"members": len(s.Members), "alarms": names(s.Alarms)}}
 }
