@@ -103,6 +103,8 @@ type Recovery struct {
 	// their addresses from this list only. Member.ID and Member.Incarnation are ignored, and Member.EtcdID is
 	// kept, also for the survivor.
 	Voters []Member
+	// Learners lists the members that are added to Voters, and are not promoted.
+	Learners []Member
 	// Abandoned lists further clusters that the new one replaces, although it keeps nothing of their
 	// branches. They were recovered from the old cluster or from one of its ancestors. A clone
 	// ignores them.
@@ -136,7 +138,7 @@ func (r *Recovery) Found() (*Genesis, []byte, error) {
 	}
 	old = old.withChange(old.Change)
 	if len(r.Voters) > 0 {
-		old = Membership{Voters: r.Voters, LastID: old.LastID}
+		old = Membership{Voters: r.Voters, Learners: r.Learners, LastID: old.LastID}
 	}
 	m := r.membership(old)
 	g := r.genesis(old, m.Voters[0], s.Lineage)
