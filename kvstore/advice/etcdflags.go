@@ -12,6 +12,7 @@ const (
 	askIssuer        = "obtain a certificate from the CA of the cluster"
 	useHTTPS         = "restart the members with https URLs and certificates (see " + etcdGuide + ")"
 	startExisting    = "start it with --initial-cluster-state existing"
+	addWithEtcdctl   = "run etcdctl member add $1 --peer-urls URL, and start $1 with an empty --data-dir"
 	lengthenCluster  = "restart it with the current members in --initial-cluster"
 	noContinuousCopy = "there is no continuous backup: run arakoon backup create regularly, and name the backup file"
 )
@@ -34,11 +35,10 @@ var etcdFlagsSteps = [][2]string{
 	{"check cluster_id in both configurations", "check --initial-cluster-token on both members"},
 	{"check ip and messaging_port in its configuration", "check the peer URLs in its --initial-cluster"},
 	{"arakoon cluster recover * --config FILE", "arakoon cluster recover $1 with a file as in " + etcdGuide},
-	{"arakoon config node NAME=HOST, then start the node and run arakoon member add NAME",
-		"start the new member with --initial-cluster-state existing, " +
-			"and restart the others with the same longer --initial-cluster"},
-	{"arakoon config node NAME=HOST, then follow the steps that it prints",
-		"restart the member with its new --initial-advertise-peer-urls"},
+	{"or run arakoon member add *", "or " + addWithEtcdctl},
+	{"new to the cluster: arakoon member add *", "new to the cluster: " + addWithEtcdctl},
+	{"Next: arakoon member add *", "Next: " + addWithEtcdctl},
+	{"use arakoon member add to admit it", "use etcdctl member add to admit it"},
 
 	// Certificates
 	{"run arakoon tls init to enable TLS", "pass --tls-ca-cert if the members use https, or else " + useHTTPS},
@@ -75,7 +75,7 @@ var etcdFlagsSteps = [][2]string{
 	{"set backup_destination in the configuration file", noContinuousCopy},
 	{"pass the nodes' configuration file with --config",
 		"members with --initial-cluster-state new need no command, because they bootstrap once all of them run"},
-	{"pass --config FILE instead of --endpoints", "to add a member, " + seeManagement},
+	{"pass --config FILE instead of --endpoints", "add the member with etcdctl member add: " + seeManagement},
 	{"pass --config FILE", "the members have no configuration file: " + seeManagement},
 	{"or --config FILE and --node NAME", "pass the path in the member's --data-dir"},
 	{"run arakoon config check FILE", "there is no file to check, because a member checks its flags when it starts"},

@@ -87,7 +87,7 @@ func NotVoter(st *replica.Status) string {
 	switch m := &st.Members; {
 	case st.Role == core.RoleBlank || m.Voter(st.Name) != nil:
 		return ""
-	case m.Joining == st.Name || m.Change.Added.Name == st.Name:
+	case m.Joining == st.Name || m.Change.Added.Name == st.Name || m.Find(st.Name) != nil && m.Find(st.Name).WantsVote:
 		return "this node has been added and will become a voter once it has caught up"
 	case st.Ancestry.AwaitsReturn(*m, st.Name):
 		return "this node was a voter before the cluster was recovered, and will become one again once it has caught up"

@@ -55,3 +55,19 @@ func TestLoopbackIsDialledOnlyForAPeerOnThisMachine(t *testing.T) {
 		}
 	}
 }
+
+func TestPeerURLsNeedAHostAndOnePort(t *testing.T) {
+	a, err := FromPeerURLs([]string{"https://m1.example.org:2380", "http://[2001:db8::1]:2380"})
+	require.NoError(t, err)
+	require.Equal(t, "m1.example.org,2001:db8::1 messaging=2380", a.String())
+	require.True(t, SameEndpoint(a.String(), "2001:db8::1 client=2379 messaging=2380 etcd=2379"))
+	require.False(t, SameEndpoint(a.String(), "2001:db8::1 client=2380 messaging=2381"))
+	require.False(t, SameEndpoint("", ""))
+	for _, urls := range [][]string{
+		nil, {""}, {"m1:2380"}, {"http://m1"}, {"http://m1:0"}, {"http://0.0.0.0:2380"}, {"http://m1:2380/path"},
+		{"unix://m1:2380"}, {"http://a,b:2380"}, {"http://m1:2380", "http://m1:2381"},
+	} {
+		_, err := FromPeerURLs(urls)
+		require.Error(t, err, urls)
+	}
+}

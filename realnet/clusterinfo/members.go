@@ -96,6 +96,7 @@ type NodeFile struct {
 }
 
 // Find returns the member with the given name, or nil if there is none.
+// It also finds a reservation.
 func (m *Membership) Find(name string) *Member {
 	if i := slices.IndexFunc(m.Members, func(o Member) bool { return o.Name == name }); i >= 0 {
 		return &m.Members[i]

@@ -33,6 +33,7 @@ func TestThreeNodes(t *testing.T) {
 	c.leasesAreRenewedAndExpire(conns)
 	c.followersEnforceRoles()
 	c.hashesAgree(conns)
+	c.membersChangeThroughEveryNode(conns)
 	c.leadershipMoves(conns)
 	c.errorsDistinguishProposedFromUnsentUpdates(conns)
 }

@@ -131,7 +131,7 @@ func TestASingleNodeNotifiesSystemdAndIsManagedThroughItsClientURL(t *testing.T)
 		}
 	}
 	require.Equal(t, "404", httpStatus(append(admin, m.clients+"/debug/pprof/")...))
-	for _, call := range []string{"member add m1 --peer-urls http://127.0.0.1:1", "user add u:p", "auth enable"} {
+	for _, call := range []string{"user add u:p", "auth enable"} {
 		_, err := harness.Output("", etcdcluster.Etcdctl(t), append(strings.Fields(call), "--endpoints", m.clients)...)
 		require.ErrorContains(t, err, "is not supported. Next: ")
 		require.NotRegexp(t, fileAdvice, err.Error())

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -76,9 +75,10 @@ func leafCommands(t *testing.T, path ...string) (leaves []string) {
 
 // operator runs commands with --endpoints and the flags for TLS.
 type operator struct {
-	t     *testing.T
-	dir   string
-	flags []string
+	etcdctlFlags []string
+	t            *testing.T
+	dir          string
+	flags        []string
 }
 
 func (o *operator) run(line string) (string, error) {
@@ -121,7 +121,9 @@ func newOperator(t *testing.T, all []*member, scheme string) *operator {
 	var ca string
 	if scheme == "https" {
 		ca = certificate(t, "", "ca", "")
-		o.flags = []string{"--tls-ca-cert", ca + ".crt", "--tls-cert", certificate(t, ca, "alice", "clientAuth") + ".crt"}
+		alice := certificate(t, ca, "alice", "clientAuth")
+		o.flags = []string{"--tls-ca-cert", ca + ".crt", "--tls-cert", alice + ".crt"}
+		o.etcdctlFlags = []string{"--cacert", ca + ".crt", "--cert", alice + ".crt", "--key", alice + ".key"}
 	}
 	var cluster []string
 	for i, m := range all {
@@ -163,18 +165,11 @@ func (o *operator) runEveryCommand() {
 }
 
 // addAgain follows the steps of the guide for a removed member.
-func (o *operator) addAgain(m *member) {
-	t := o.t
-	file, err := o.run("status -o ini")
-	require.NoError(t, err, file)
-	clients, _ := url.Parse(m.clients) // the member has accepted both URLs
-	peers, _ := url.Parse(m.peers)
-	file = strings.Replace(file, "cluster = ", "cluster = "+m.name+", ", 1)
-	file += fmt.Sprintf("[%s]\nip = %s\nclient_port = %s\nmessaging_port = %s\nhome = /data\nlog_level = info\n",
-		m.name, peers.Hostname(), clients.Port(), peers.Port())
-	require.NoError(t, os.WriteFile(filepath.Join(o.dir, "cluster.ini"), []byte(file), 0o600))
-	out, err := o.run("member add " + m.name + " --config cluster.ini")
-	require.NoError(t, err, out)
+func (o *operator) addAgain(m *member, through *member) {
+	args := []string{"member", "add", m.name, "--peer-urls", m.peers}
+	through.etcdctl(append(args, o.etcdctlFlags...)...)
+	require.NoError(o.t, os.RemoveAll(m.dir))
+	m.launch()
 }
 
 func TestEveryCommandWorksWithEndpointsOrGivesTheReasonAndAdviceNeedsNoFile(t *testing.T) {
@@ -204,8 +199,9 @@ func TestEveryCommandWorksWithEndpointsOrGivesTheReasonAndAdviceNeedsNoFile(t *t
 			require.NoError(t, err, out)
 			last.set("INITIAL_CLUSTER_STATE=existing")
 			last.launch()
-			o.awaitStatus("was removed")
-			o.addAgain(last)
+			<-last.process.Exited()
+			assert.Contains(t, last.log(), "run etcdctl member add")
+			o.addAgain(last, all[0])
 			o.awaitStatus("3 of 3 voters")
 			last.process.Kill()
 			o.awaitStatus("After a lost disk: start m2 with its usual flags")

@@ -143,7 +143,8 @@ func memberRemoveCommand(a *term.App) *cobra.Command {
 		Short: "Remove a voter or a learner",
 		Long: `Remove a voter or a learner, whether or not it is running. Removing a node that is
 still joining cancels the add or replace. After the command succeeds, the machine
-can be shut down.` + membershipChangeHelp,
+can be shut down. For a node that "etcdctl member add" has added and that has not
+started, NODE is the ID that "arakoon status" shows.` + membershipChangeHelp,
 		Example: "  arakoon member remove arakoon_4",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"slices"
+	"time"
 
 	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/etcd"
@@ -50,5 +51,39 @@ func (r *runningNode) announceLikeEtcd(ready func() error) {
 			message = "serving client traffic insecurely; this is strongly discouraged!"
 		}
 		r.log.Info(message, "address", address)
+	}
+}
+
+// removalGrace is how long a removed node keeps running without receiving an entry. It lets the call that has
+// removed the node return, and lets a node that was added again find a peer that knows this.
+const removalGrace = 2 * time.Second
+
+// removed returns a channel that is closed when a node with etcd's flags has been removed from its cluster, because
+// etcd then exits. A node without data keeps waiting, because its name may be about to be added again.
+func (r *runningNode) removed() <-chan struct{} {
+	if r.options.Etcd == nil {
+		return nil
+	}
+	removed := make(chan struct{})
+	go func() {
+		before := r.status()
+		for !r.stopsWithin(removalGrace) {
+			now := r.status()
+			if before.NotifiedOfRemoval && now.NotifiedOfRemoval && before.Commit == now.Commit && !now.Cluster.IsZero() {
+				close(removed)
+				return
+			}
+			before = now
+		}
+	}()
+	return removed
+}
+
+func (r *runningNode) stopsWithin(d time.Duration) bool {
+	select {
+	case <-r.node.Done():
+		return true
+	case <-time.After(d):
+		return false
 	}
 }

@@ -307,8 +307,14 @@ func serve(a *term.App, r *runningNode, signals <-chan os.Signal) error {
 	log := r.log
 	o := r.options
 	stopping := systemd.Announce(r.status, log.Logger)
+	removed := r.removed()
 	for {
 		select {
+		case <-removed:
+			stopping()
+			log.Warn("the member has been permanently removed from the cluster",
+				"next", "to use it again, empty its data directory and run etcdctl member add")
+			return stop(r.node.Stop, signals)
 		case <-r.node.Done():
 			stopping()
 			err := r.node.Close()

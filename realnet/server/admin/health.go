@@ -147,6 +147,11 @@ func (s *Server) whyExcluded(st *replica.Status) string {
 	if s.cfg.Nodes.Find(st.Name).Learner {
 		return ""
 	}
+	// etcd has no flag that marks a learner. A node that was added as one is ready before its promotion.
+	m := st.Members.Find(st.Name)
+	if s.cfg.EtcdFlags && m != nil && !m.WantsVote && !st.Ancestry.AwaitsReturn(st.Members, st.Name) {
+		return ""
+	}
 	return advice.NotVoter(st)
 }
 

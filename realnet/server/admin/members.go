@@ -155,6 +155,8 @@ func withoutVote(st *replica.Status, m *clusterinfo.Member, connected func(name 
 	switch {
 	case !m.Voter && st.Ancestry.AwaitsReturn(st.Members, m.Name):
 		return "former voter, promoted once it has rejoined and caught up"
+	case m.WantsVote:
+		return "added as a voter, promoted once it has caught up"
 	case !m.Voter:
 		return "learner"
 	case m.Name == st.Name && st.Starting:

@@ -53,6 +53,7 @@
 //	memory.go                   memory limits
 //	relay.go, throttle.go       slow links
 //	isolate_linux.go            running a test in its own network namespace
+//	hosts_linux.go              machines with their own addresses, inside that namespace
 //
 // Third-party programs and measurements:
 //
