@@ -2,11 +2,15 @@ package etcd
 
 import (
 	"fmt"
+	"testing"
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
+
+	"github.com/openvstorage/arakoon-go/realnet/guard"
 )
 
 // membersChangeThroughEveryNode needs a cluster with users, in which only root is an admin.
@@ -36,4 +40,24 @@ func (c *cluster) membersChangeThroughEveryNode(conns []*grpc.ClientConn) {
 		require.NoError(c.t, err)
 		require.Len(c.t, removed.Members, len(conns))
 	}
+}
+
+// The cluster has no users, and its etcd port serves clients without a certificate. Its admin port does not.
+func TestMembers_AChangeNeedsACertificateIfAnAdminRequestDoes(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, guard.Limits{})
+	config := c.tlsOf("root")
+	config.Certificates = nil
+	conn, err := grpc.NewClient(c.address(0), grpc.WithNoProxy(), grpc.WithTransportCredentials(credentials.NewTLS(config)))
+	require.NoError(t, err)
+	defer conn.Close()
+	anonymous := pb.NewClusterClient(conn)
+	_, err = anonymous.MemberList(c.ctx, &pb.MemberListRequest{})
+	require.NoError(t, err)
+
+	add := &pb.MemberAddRequest{PeerURLs: []string{"https://192.0.2.1:2380"}}
+	_, err = anonymous.MemberAdd(c.ctx, add)
+	require.ErrorIs(t, err, rpctypes.ErrGRPCPermissionDenied)
+	_, err = pb.NewClusterClient(c.dial(0, "root")).MemberAdd(c.ctx, add)
+	require.NoError(t, err)
 }
