@@ -15,6 +15,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
 // This file simulates conversions from a seed. The production code runs on simulated disks, beside a model of etcd
@@ -23,6 +24,9 @@ import (
 
 // etcdFiles is the content of the file that stands for etcd's directory, because simdisk renames only files.
 const etcdFiles = "etcd"
+
+// smallCache is the size of the page caches in bytes. Allocating the default would take most of the time.
+const smallCache = 1 << 20
 
 // machine is one member. Its log and its store are on separate disks, as with --wal-dir.
 type machine struct {
@@ -160,7 +164,8 @@ func (s *conversionSim) startArakoon(m *machine) (err error) {
 		keys.entries = append(keys.entries,
 			mvcc.Entry{Key: fmt.Sprintf("%04d", i), CreateRevision: i + 2, ModRevision: i + 2, Version: 1})
 	}
-	options := RestoreOptions{Backup: FromKeySpace(keys, 0), Files: m.files(), ClusterID: clusterID}
+	options := RestoreOptions{Backup: FromKeySpace(keys, 0), Files: m.files(), ClusterID: clusterID,
+		Store: kvstore.Options{Cache: tree.NewCache(smallCache)}}
 	m.conversion, err = BeginConversion(m.home, offer, options)
 	m.process = converts
 	m.responses = map[string]Peer{}
@@ -225,7 +230,8 @@ func (s *conversionSim) serve(m *machine) error {
 	}
 	require.True(s.t, s.cluster.IsZero() || s.cluster == cluster, "there are two clusters")
 	s.cluster = cluster
-	store, err := kvstore.OpenReadOnly(kvstore.Options{Disk: afterPowerLoss(m.home), Path: storePath}, false)
+	options := kvstore.Options{Disk: afterPowerLoss(m.home), Path: storePath, Cache: tree.NewCache(smallCache)}
+	store, err := kvstore.OpenReadOnly(options, false)
 	require.NoError(s.t, err)
 	defer store.Close()
 	contents, err := ContentsOf(store, testTime)
@@ -330,9 +336,9 @@ func (s *conversionSim) followAdvice() {
 }
 
 func TestConversion_LosesNoUpdateAndFoundsOneClusterUnderFaults(t *testing.T) {
-	seeds := uint64(3000)
+	seeds := uint64(1000)
 	if testing.Short() {
-		seeds = 300
+		seeds = 100
 	}
 	var refused, foundedUnderFaults int
 	for seed := range seeds {

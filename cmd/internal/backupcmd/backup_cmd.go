@@ -152,7 +152,7 @@ func (s *Source) readFile() error {
 	}
 	if format == datafile.FormatEtcd {
 		if s.Etcd, err = openEtcdSnapshot(s.Location); err == nil {
-			s.Close = s.Etcd.close
+			s.Close = s.Etcd.Close
 		}
 		return err
 	}

@@ -174,7 +174,7 @@ func reportEtcdSnapshot(ctx context.Context, a *term.App, e *EtcdSnapshot) error
 }
 
 // IsFromArakoon reports whether an Arakoon node wrote the snapshot. etcd always records its members.
-func (e *EtcdSnapshot) IsFromArakoon() bool { return e.Snapshot.Members == 0 }
+func (e *EtcdSnapshot) IsFromArakoon() bool { return len(e.Snapshot.Members) == 0 }
 
 // LeftOutLines describes the contents of the snapshot that a restore does not keep.
 func (e *EtcdSnapshot) LeftOutLines() []string {
