@@ -23,7 +23,7 @@ import (
 func (s *settings) readEtcdDir(
 	path string, db *backupcmd.EtcdSnapshot, cfg *config.Config, progress recovery.Progress,
 ) (o recovery.Offer, err error) {
-	walDir := cmp.Or(s.get("wal-dir"), filepath.Join(path, "wal"))
+	walDir := cmp.Or(s.walDir(), filepath.Join(path, "wal"))
 	wal, err := etcdsnapshot.ReadWAL(os.DirFS(walDir))
 	if err != nil {
 		return o, fmt.Errorf("cannot read etcd's log in %s: %w. Next: check --wal-dir. Otherwise %s", walDir, err, repairEtcd)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/realnet/config"
+	"github.com/openvstorage/arakoon-go/kvstore/recovery"
 )
 
 // machine holds the facts about this machine on which the translation depends.
@@ -32,7 +33,15 @@ var logLevels = map[string]slog.Level{
 
 func (s *settings) dataDir() string { return cmp.Or(s.get("data-dir"), s.get("name")+".etcd") }
 
-func (s *settings) tlogDir() string { return cmp.Or(s.get("wal-dir"), s.dataDir()) }
+func (s *settings) tlogDir() string { return cmp.Or(s.walDir(), s.dataDir()) }
+
+// walDir returns the value of --wal-dir, or "" if it names etcd's default, which a conversion renames.
+func (s *settings) walDir() string {
+	if filepath.Clean(s.get("wal-dir")) == filepath.Join(s.dataDir(), recovery.EtcdDir, "wal") {
+		return ""
+	}
+	return s.get("wal-dir")
+}
 
 // translate returns the configuration that the flags describe, whose first node is the local one. It performs no
 // I/O. The result does not pass through the format of a configuration file, in which a path cannot have spaces.

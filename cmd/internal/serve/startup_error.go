@@ -56,7 +56,7 @@ func NodeToRun(cfg *config.Config, name string) (n *config.Node, err error) {
 func WithProblemPrefix(err error) error { return fmt.Errorf("problem: %w", err) }
 
 // CheckDirs returns an error if one of the node's directories is missing, is not writable, or belongs
-// to etcd.
+// to etcd. A node with etcd's flags converts such a directory instead.
 func CheckDirs(n *config.Node) error {
 	for _, d := range []struct {
 		key, path string
@@ -67,7 +67,7 @@ func CheckDirs(n *config.Node) error {
 		{"tlx_dir", n.TLXDir, term.ExitTLXDir},
 		{"head_dir", n.HeadDir, term.ExitHeadDir},
 	} {
-		if err := server.RefuseEtcdDir(d.path); err != nil {
+		if err := server.RefuseEtcdDir(d.path); err != nil && !n.EtcdFlags {
 			return term.WithExitCode(term.ExitConfig, err)
 		}
 		if err := probeDir(d.path); err != nil {
