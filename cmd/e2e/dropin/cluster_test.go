@@ -191,7 +191,7 @@ func TestASerializableReadAfterAKillReturnsTheLastUpdate(t *testing.T) {
 	}
 }
 
-func TestEtcdsDirectoryAndPeersAreRefusedAndASnapshotMovesTheData(t *testing.T) {
+func TestPeersThatRunEtcdAreRefusedAndASnapshotMovesTheData(t *testing.T) {
 	all := newMembers(t, 3, "http", "http")
 	ours := all[0].binary
 	for _, m := range all {
@@ -202,7 +202,7 @@ func TestEtcdsDirectoryAndPeersAreRefusedAndASnapshotMovesTheData(t *testing.T) 
 	m.etcdctl("put", "key", "value")
 	m.process.Kill()
 	m.binary = ours
-	m.requireRefusal("is a data directory of etcd")
+	m.requireRefusal("runs etcd")
 	require.NoError(t, os.RemoveAll(m.dir))
 	m.requireRefusal("runs etcd")
 

@@ -25,7 +25,7 @@ const experimental = "experimental-"
 // groups lists all flags of etcd 3.5 to 3.7. A flag that restricts access must never be ignored.
 var groups = []group{
 	{mapped, "name=default", "The name of the node. The only member of a cluster keeps the name in its files."},
-	{mapped, "data-dir wal-dir", "The options home and tlog_dir."},
+	{mapped, "data-dir wal-dir", "The options home and tlog_dir. The data of a stopped etcd is converted."},
 	{mapped, "config-file", "A YAML file that replaces all other flags and variables."},
 	{mapped, "listen-client-urls=http://localhost:2379 listen-client-http-urls",
 		"Each URL serves both gRPC and HTTP. Its scheme is http, https, unix or unixs."},
@@ -35,7 +35,8 @@ var groups = []group{
 		"The options cluster, ip and messaging_port."},
 	{mapped, "initial-cluster-state=new", "With the value existing, an empty node never bootstraps."},
 	{mapped, "bootstrap-without", "Not a flag of etcd. Starts a new cluster without the listed members."},
-	{mapped, "initial-cluster-token=etcd-cluster", "The option cluster_id, for an empty node."},
+	{mapped, "initial-cluster-token=etcd-cluster",
+		"The option cluster_id, for an empty node. A node that joins a running cluster takes over its token."},
 	{mapped, "listen-metrics-urls", "Serves only /metrics, /health, /livez and /readyz."},
 	{mapped, "cert-file key-file", "The certificate of the client URLs."},
 	{mapped, "client-cert-file client-key-file", "The certificate with which the node queries other members' client URLs."},

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/kvstore/recovery"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
 // machine holds the facts about this machine on which the translation depends.
