@@ -47,7 +47,8 @@ func TestReservation_SurvivesItsMasterAndBecomesAVoterWithTheSameID(t *testing.T
 	follower := c.followers()[0]
 	c.callSucceeds(follower, reservationOf(7, "d", true))
 	require.Len(t, follower.node.Membership().Reservations, 1, "the caller's node has the change")
-	c.elect().down = true
+	old := c.elect()
+	old.down = true
 	c.update() // two of three voters are still a quorum
 
 	d := c.boot("d", "a b c d")
@@ -57,6 +58,7 @@ func TestReservation_SurvivesItsMasterAndBecomesAVoterWithTheSameID(t *testing.T
 	require.Equal(t, Member{Name: "d", ID: 4, Incarnation: d.cfg.Incarnation, Address: "at d", EtcdID: 7}, *m.Voter("d"))
 	require.Equal(t, NameID("a"), m.ListedIDOf("a"))
 
+	c.start(old)
 	c.newDisk(d)
 	c.votesAs(d, 5)
 	require.EqualValues(t, 7, c.elect().node.Membership().ListedIDOf("d"))
@@ -206,6 +208,7 @@ func TestMemberCall_IsRefusedUntilEveryNodeHasVersion8(t *testing.T) {
 func TestRecovery_KeepsListedIDsAndDropsReservations(t *testing.T) {
 	old := soloGenesis().Membership()
 	old.Instance = 1
+	old.Voters = old.Voters[:1]
 	old.Voters[0].EtcdID = 5
 	old.Learners = []Member{{Name: "learner", EtcdID: 6, WantsVote: true}}
 	old.Reservations = []Member{{EtcdID: 7, Address: "at d"}}
