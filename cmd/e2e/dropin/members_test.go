@@ -117,6 +117,9 @@ func (r *callRecorder) start(m *member, others ...*member) {
 	for _, other := range append(others, m) {
 		require.NoError(r.t, harness.Poll(r.t.Context(), timeout, func() error {
 			list, err := clusterClient(other).MemberList(r.t.Context(), &pb.MemberListRequest{})
+			if errors.Is(err, rpctypes.ErrGRPCNotSupportedForLearner) {
+				return nil
+			}
 			if err != nil || strings.Count(list.String(), "clientURLs") != len(others)+1 {
 				return fmt.Errorf("%v: %w", list, err)
 			}

@@ -53,6 +53,7 @@ func TestKubeadmGrowsAClusterToThreeMembersAndRemovesOne(t *testing.T) {
 
 	// The API server uses only the first member, which now needs the third.
 	leaving := all[1]
+	leaving.register()
 	out := leaving.kubeadm("reset phase remove-etcd-member --config /kubeadm.yaml")
 	require.NotContains(t, out, "Failed to remove", "kubeadm only warns about this")
 	require.Equal(t, []string{"cp1", "cp3"}, first.voters(all))
@@ -161,6 +162,7 @@ func (m *machine) startPod(name string) (*harness.Process, staticPod) {
 // publishPod creates the mirror pod in which kubeadm looks up the address of a component.
 func (m *machine) publishPod(component string, pod staticPod) {
 	line := fmt.Sprintf("run %s-%s -n kube-system --image none --labels component=%[1]s,tier=control-plane", component, m.name)
+	line += fmt.Sprintf(` --overrides {"spec":{"nodeName":%q}}`, m.name)
 	for key, value := range pod.Metadata.Annotations {
 		line += " --annotations " + key + "=" + value
 	}
@@ -176,7 +178,7 @@ func (m *machine) initialize() {
 	m.etcd, pod = m.startPod("etcd")
 	m.startPod("kube-apiserver")
 	m.eventually("kubectl", "get --raw /readyz --kubeconfig "+m.path("super-admin.conf"))
-	m.kubeadm("init phase upload-config kubeadm --config /kubeadm.yaml")
+	m.kubeadm("init phase upload-config all --config /kubeadm.yaml")
 	m.kubeadm("init phase bootstrap-token --config /kubeadm.yaml")
 	m.kubectl("create serviceaccount default -n kube-system") // there is no controller manager
 	m.publishPod("etcd", pod)
@@ -198,4 +200,18 @@ func (m *machine) join(first *machine) {
 	<-join.Exited()
 	require.ErrorContains(m.t, join.Running(), "exit status 0")
 	m.publishPod("etcd", pod)
+}
+
+// register creates the files and objects from which "kubeadm reset" learns the name and address of the machine.
+func (m *machine) register() {
+	m.kubeadm("init phase kubeconfig kubelet --config /kubeadm.yaml")
+	m.kubeadm("init phase kubelet-start --config /kubeadm.yaml")
+	node := fmt.Appendf(nil, `{"apiVersion": "v1", "kind": "Node", "metadata": {"name": %q}}`, m.name)
+	require.NoError(m.t, os.WriteFile(filepath.Join(m.root, "node.json"), node, 0o644))
+	m.kubectl("create -f node.json")
+	var pod staticPod
+	pod.Metadata.Annotations = map[string]string{
+		"kubeadm.kubernetes.io/kube-apiserver.advertise-address.endpoint": m.host.IP + ":6443",
+	}
+	m.publishPod("kube-apiserver", pod)
 }

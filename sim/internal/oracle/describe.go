@@ -99,6 +99,8 @@ func describeForwarding(msg core.Message) string {
 		return fmt.Sprintf("QueryReply origin=%x items=%d", m.Origin, len(m.Items))
 	case *core.SpaceReport, *core.DiscardRequest, *core.IntactQuery, *core.IntactReply, *core.DiscardPermit, *core.LogHold, *core.LogRead:
 		return fmt.Sprintf("%s %+v", MessageNames[m.Kind()], m)
+	case *core.MemberCall, *core.MemberReply:
+		return fmt.Sprintf("%s %+v", MessageNames[m.Kind()], m)
 	case *core.LogReadReply:
 		return fmt.Sprintf("LogReadReply %+v %s", m.Ticket, describeEntries(m.Entries))
 	default:
