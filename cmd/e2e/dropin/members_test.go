@@ -92,6 +92,7 @@ func (r *callRecorder) growAndShrink() {
 	m0.launch()
 	r.awaitExit(m0)
 	require.NoError(r.t, os.RemoveAll(m0.dir))
+	m2.etcdctl("put", "key", "value") // etcd drops a change that it has forwarded to the removed leader
 	r.add(m2, false, m0.peers)
 	r.start(m0, m1, m2)
 	r.list(m0)

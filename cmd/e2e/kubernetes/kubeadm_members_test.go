@@ -54,7 +54,7 @@ func TestKubeadmGrowsAClusterToThreeMembersAndRemovesOne(t *testing.T) {
 	// The API server uses only the first member, which now needs the third.
 	leaving := all[1]
 	leaving.register()
-	out := leaving.kubeadm("reset phase remove-etcd-member --config /kubeadm.yaml")
+	out := leaving.kubeadm("reset phase remove-etcd-member")
 	require.NotContains(t, out, "Failed to remove", "kubeadm only warns about this")
 	require.Equal(t, []string{"cp1", "cp3"}, first.voters(all))
 	leaving.etcd.Kill()
@@ -78,10 +78,6 @@ kind: JoinConfiguration
 controlPlane: {localAPIEndpoint: {advertiseAddress: {ip}}}
 discovery: {file: {kubeConfigPath: /etc/kubernetes/admin.conf}}
 nodeRegistration: {name: {name}, criSocket: "unix:///none.sock"}
----
-apiVersion: kubeadm.k8s.io/v1beta4
-kind: ResetConfiguration
-criSocket: unix:///none.sock
 `
 
 func (m *machine) path(name string) string { return filepath.Join(m.root, "etc/kubernetes", name) }
