@@ -182,13 +182,16 @@ func (s *Server) repeatMemberRequest(ctx context.Context, request core.MemberReq
 	}
 }
 
+// errLastVoter has the code that etcd sends, which is not that of rpctypes.ErrGRPCMemberNotEnoughStarted.
+var errLastVoter = status.Error(codes.Unknown, rpctypes.ErrMemberNotEnoughStarted.Error())
+
 // memberErrors maps the reasons for refusing a membership request to etcd's errors.
 var memberErrors = map[core.ObstacleKind]error{
 	core.ObstacleUnknownID:       rpctypes.ErrGRPCMemberNotFound,
 	core.ObstacleSameAddress:     rpctypes.ErrGRPCPeerURLExist,
 	core.ObstacleTooManyLearners: rpctypes.ErrGRPCTooManyLearners,
 	core.ObstacleCatchingUp:      rpctypes.ErrGRPCLearnerNotReady,
-	core.ObstacleLastVoter:       rpctypes.ErrMemberNotEnoughStarted,
+	core.ObstacleLastVoter:       errLastVoter,
 	core.ObstacleNoQuorum:        rpctypes.ErrGRPCUnhealthy,
 	core.ObstacleNoQuorumAfter:   rpctypes.ErrGRPCUnhealthy,
 	core.ObstacleNoSuccessor:     rpctypes.ErrGRPCUnhealthy,

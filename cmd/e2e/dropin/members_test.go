@@ -62,7 +62,7 @@ func (r *callRecorder) growAndShrink() {
 
 	id := r.add(m1, true, unused)
 	r.add(m0, true, m3.peers)
-	r.add(m0, true, unused)
+	r.add(m0, true, unused, "http://127.0.0.2:1") // etcd derives the ID from the URLs and the current second
 	for _, m := range []*member{m0, m1} {
 		r.promote(m, id, nil)
 		r.promote(m, first, nil)
@@ -80,7 +80,7 @@ func (r *callRecorder) growAndShrink() {
 	r.list(m2)
 
 	added := r.post(m2, "add", fmt.Sprintf(`{"peerURLs": [%q]}`, m3.peers))
-	r.post(m1, "add", fmt.Sprintf(`{"peerURLs": [%q], "isLearner": true}`, m3.peers))
+	r.post(m1, "add", fmt.Sprintf(`{"peerURLs": [%q], "isLearner": true}`, m2.peers))
 	r.post(m0, "promote", fmt.Sprintf(`{"ID": "%d"}`, first))
 	r.post(m0, "update", fmt.Sprintf(`{"ID": "%d", "peerURLs": [%q]}`, added, unused))
 	r.post(m1, "remove", fmt.Sprintf(`{"ID": "%d"}`, added))
