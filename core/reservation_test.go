@@ -12,7 +12,7 @@ import (
 func (c *cluster) call(h *host, o MemberRequest) (last Outcome) {
 	c.seq++
 	o.Call = uint64(c.seq)
-	for end := c.now.Add(10 * testLease); c.now < end; c.run(testLease / 40) {
+	for end := c.now.Add(10 * testLease); c.now < end; c.run(c.latency / 2) {
 		c.step(h, ChangeMembers{Request: o})
 		if last = h.ended[len(h.ended)-1]; last.Reason != ReasonPending {
 			break
@@ -123,13 +123,17 @@ func TestReservation_IsNotTakenByAnotherAddressOrByTheNameOfAMember(t *testing.T
 	twin.cfg.Seats[twin.cfg.Self].Address = "at d"
 	c.start(twin)
 	c.run(5 * testLease)
-	require.Len(t, c.elect().node.Membership().Reservations, 1)
-	require.Empty(t, c.elect().node.Membership().Learners)
+	m := c.elect()
+	require.Len(t, m.node.Membership().Reservations, 1)
+	for i := m.node.Membership().Instance + 1; i <= m.node.Commit(); i++ {
+		require.NotEqual(t, KindMembers, m.values[i].Kind(), "an invalid membership was proposed")
+	}
 }
 
 func TestReservation_ARemovedNodeReturnsOnlyWithAnEmptyDisk(t *testing.T) {
 	c := bootstrapped(t, "a b c")
 	h := c.followers()[0]
+	h.down = true // it will start as a voter, which probes its peers as an empty node does
 	c.callSucceeds(c.elect(), listedRequest(MemberOpRemove, NameID(h.name())))
 	c.callSucceeds(c.elect(), reservationOf(7, h.name(), true))
 	h.cfg.ProcessID++
