@@ -170,7 +170,8 @@ func (r *Recovery) membership(old Membership) Membership {
 	}
 	m := Membership{Cluster: r.Cluster, Instance: r.Start, Voters: []Member{survivor}, LastID: survivor.ID}
 	for _, v := range withoutMember(slices.Concat(old.Voters, old.Learners), survivor.Name) {
-		learner := Member{Name: v.Name, Datacentre: v.Datacentre, Witness: v.Witness, EtcdID: v.EtcdID, WantsVote: v.WantsVote}
+		learner := Member{Name: v.Name, Datacentre: v.Datacentre, Witness: v.Witness,
+			EtcdID: v.EtcdID, WantsVote: v.WantsVote}
 		if !r.Clone || len(r.Voters) > 0 {
 			learner.Address = v.Address
 		}

@@ -24,7 +24,8 @@ const Version = "3.7.0"
 func (s *Server) header(revision int64) *pb.ResponseHeader {
 	st := s.node.Status()
 	return &pb.ResponseHeader{
-		ClusterId: s.clusterID, MemberId: st.Members.ListedIDOf(s.cfg.Name), Revision: revision, RaftTerm: st.Promised.Round,
+		ClusterId: s.clusterID, MemberId: st.Members.ListedIDOf(s.cfg.Name),
+		Revision: revision, RaftTerm: st.Promised.Round,
 	}
 }
 

@@ -48,7 +48,8 @@ func TestMembers_AChangeNeedsACertificateIfAnAdminRequestDoes(t *testing.T) {
 	c := newCluster(t, 1, guard.Limits{})
 	config := c.tlsOf("root")
 	config.Certificates = nil
-	conn, err := grpc.NewClient(c.address(0), grpc.WithNoProxy(), grpc.WithTransportCredentials(credentials.NewTLS(config)))
+	conn, err := grpc.NewClient(c.address(0), grpc.WithNoProxy(),
+		grpc.WithTransportCredentials(credentials.NewTLS(config)))
 	require.NoError(t, err)
 	defer conn.Close()
 	anonymous := pb.NewClusterClient(conn)

@@ -23,7 +23,9 @@ type Directory struct {
 
 // reserves reports whether the cluster expects a new node at an announced address.
 func (d *Directory) reserves(announced string) bool {
-	return slices.ContainsFunc(d.Reservations, func(r core.Member) bool { return address.SameEndpoint(r.Address, announced) })
+	return slices.ContainsFunc(d.Reservations, func(r core.Member) bool {
+		return address.SameEndpoint(r.Address, announced)
+	})
 }
 
 // peerTable is a Directory with a Peer for each entry. The entry for the local node is nil.

@@ -151,7 +151,8 @@ func (r *callRecorder) describe(members ...*pb.Member) (text string) {
 	var lines []string
 	for _, m := range members {
 		r.ids[m.ID] = cmp.Or(r.ids[m.ID], len(r.ids)+1)
-		lines = append(lines, fmt.Sprintf("\n  #%d %q %v %v learner=%v", r.ids[m.ID], m.Name, m.PeerURLs, m.ClientURLs, m.IsLearner))
+		lines = append(lines, fmt.Sprintf("\n  #%d %q %v %v learner=%v",
+			r.ids[m.ID], m.Name, m.PeerURLs, m.ClientURLs, m.IsLearner))
 	}
 	text = strings.Join(slices.Sorted(slices.Values(lines)), "")
 	for _, m := range r.all {

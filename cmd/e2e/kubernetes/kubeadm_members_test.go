@@ -157,7 +157,8 @@ func (m *machine) startPod(name string) (*harness.Process, staticPod) {
 
 // publishPod creates the mirror pod in which kubeadm looks up the address of a component.
 func (m *machine) publishPod(component string, pod staticPod) {
-	line := fmt.Sprintf("run %s-%s -n kube-system --image none --labels component=%[1]s,tier=control-plane", component, m.name)
+	line := fmt.Sprintf("run %s-%s -n kube-system --image none --labels component=%[1]s,tier=control-plane",
+		component, m.name)
 	line += fmt.Sprintf(` --overrides {"spec":{"nodeName":%q}}`, m.name)
 	for key, value := range pod.Metadata.Annotations {
 		line += " --annotations " + key + "=" + value

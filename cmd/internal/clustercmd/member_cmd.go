@@ -79,7 +79,8 @@ func printMembers(a *term.App, ms *clusterinfo.Membership) error {
 	if a.IsJSON() {
 		return a.PrintJSON(term.Object{"source": ms.Source, "master": ms.Master, "cluster_incarnation": ms.Cluster,
 			"at": ms.Instance, "epoch": ms.Epoch,
-			"voters": ms.Voters, "needed": ms.Needed, "changing": ms.Changing, "members": slices.Concat(ms.Members, ms.Reservations)})
+			"voters": ms.Voters, "needed": ms.Needed, "changing": ms.Changing,
+			"members": slices.Concat(ms.Members, ms.Reservations)})
 	}
 	t := a.NewTable("NODE", "VOTES", "MEMBER", "DISK", "ADDRESS", "DATACENTRE", "NOTE")
 	for _, m := range slices.Concat(ms.Members, ms.Reservations) {

@@ -54,8 +54,8 @@ var checks = []check{
 	unreachableNodes, detachedLearners, eachHealth(damaged),
 	eachHealth(diskNearlyFull), reported(Warning, backupProblem), eachHealth(backupTrouble), partialBackup,
 	eachHealth(tooLarge), reported(Warning, otherProblems), reported(Warning, waiting),
-	unfinishedLoads, membershipChange, reservations, eachHealth(behind), waivedDatacentres, mixedVersions, mixedLeasePeriods,
-	reported(Notice, differences),
+	unfinishedLoads, membershipChange, reservations, eachHealth(behind), waivedDatacentres,
+	mixedVersions, mixedLeasePeriods, reported(Notice, differences),
 }
 
 // Findings returns the cluster's problems, most severe first. If there are none, it returns a
