@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -27,8 +28,7 @@ func TestConversionAfterKillsLosesNothingOrRefuses(t *testing.T) {
 	convertAfterStops(t, syscall.SIGKILL)
 }
 
-// convertAfterStops stops etcd with a signal while clients write, and converts it. After a refusal, it follows the
-// advice, and the second attempt must succeed.
+// convertAfterStops stops etcd with a signal while clients write, and converts it.
 func convertAfterStops(t *testing.T, signal syscall.Signal) {
 	shapes := []struct {
 		name            string
@@ -47,12 +47,8 @@ func convertAfterStops(t *testing.T, signal syscall.Signal) {
 				t.Run(fmt.Sprint(shape.name, round), func(t *testing.T) {
 					s := newSite(t, release, shape.members, "https")
 					s.stopUnderWrites(random, signal, shape.serial)
-					if refusal := s.tryConversion(); refusal != "" {
+					if s.convertWithAdvice() {
 						refusals++
-						require.Contains(t, refusal, restartAdvice)
-						s.startEtcd()
-						s.stop()
-						s.convert()
 					}
 					s.requireWritable()
 					finished++
@@ -61,6 +57,20 @@ func convertAfterStops(t *testing.T, signal syscall.Signal) {
 			t.Logf("etcd %s, %s: %d conversions, %d after a refusal", release.Name, shape.name, finished, refusals)
 		}
 	})
+}
+
+// convertWithAdvice follows the advice of a refusal, after which the second attempt must succeed.
+func (s *site) convertWithAdvice() (refused bool) {
+	s.t.Helper()
+	refusal := s.tryConversion()
+	if refusal == "" {
+		return false
+	}
+	require.Contains(s.t, refusal, restartAdvice)
+	s.startEtcd()
+	s.stop()
+	s.convert()
+	return true
 }
 
 // stopUnderWrites runs etcd, and stops its members under writes, either at once or in a random order.
@@ -87,9 +97,7 @@ func TestConversionSurvivesKillsAtRandomMoments(t *testing.T) {
 			s := newSite(t, etcdcluster.Current, size, "https")
 			// The serial stop leaves different databases, so that the choice among them matters.
 			s.stopUnderWrites(random, syscall.SIGTERM, true)
-			for s.tryConversion() != "" {
-				s.stopUnderWrites(random, syscall.SIGTERM, true)
-			}
+			s.convertWithAdvice()
 			s.kill()
 			inEtcd := s.ledger
 			kills := map[string]int{}
@@ -106,18 +114,58 @@ func TestConversionSurvivesKillsAtRandomMoments(t *testing.T) {
 	}
 }
 
-// convertUnderKills counts its kills by conversionState.
+// conversionStates lists the states of a member in their order. Only the founder passes through "loading".
+var conversionStates = []string{"offered", "marked", "disabled", "loading", "joining", "converted"}
+
+// conversionState returns an element of conversionStates.
+func (m *member) conversionState() string {
+	exists := func(name string) bool {
+		_, err := os.Stat(filepath.Join(m.dir, name))
+		return err == nil
+	}
+	renamed, marked := exists("member.etcd"), exists("CONVERSION")
+	switch log := m.log(); {
+	case !renamed && !marked:
+		return "offered"
+	case !renamed:
+		return "marked"
+	case !marked:
+		return "converted"
+	case strings.Contains(log, "starting in the converted cluster"):
+		return "joining"
+	case strings.Contains(log, "loading etcd's database"):
+		return "loading"
+	}
+	return "disabled"
+}
+
+// waitForState returns the first member that reaches or passes the state with the given index.
+func (s *site) waitForState(random *rand.Rand, state int) *member {
+	for deadline := time.Now().Add(timeout); ; time.Sleep(time.Millisecond) {
+		m := s.members[random.IntN(len(s.members))]
+		require.NoError(s.t, m.process.Running())
+		if slices.Index(conversionStates, m.conversionState()) >= state {
+			return m
+		}
+		require.True(s.t, time.Now().Before(deadline), "no member is %s", conversionStates[state])
+	}
+}
+
+// convertUnderKills kills one or all members shortly after each step, because a delay from the start would miss the
+// steps that take only milliseconds. It counts the kills by conversionState.
 func (s *site) convertUnderKills(random *rand.Rand, kills map[string]int) {
 	before := s.digests("")
 	stopWriters := s.ledger.startWriters(s.t, s.conns)
 	s.launchArakoon(s.members...)
-	for range 2 + 2*len(s.members) {
-		victims := []*member{s.members[random.IntN(len(s.members))]}
-		// Most steps take only milliseconds, so a change in the directory triggers the kill.
-		victims[0].waitForNewFiles(time.Duration(random.IntN(1500)) * time.Millisecond)
-		time.Sleep(time.Duration(random.ExpFloat64() * float64(5*time.Millisecond)))
-		if random.IntN(4) == 0 {
+	time.Sleep(time.Duration(random.IntN(300)) * time.Millisecond)
+	for state := range conversionStates {
+		victims := []*member{s.waitForState(random, state)}
+		time.Sleep(time.Duration(random.IntN(1<<random.IntN(18))) * time.Microsecond)
+		switch random.IntN(4) {
+		case 0:
 			victims = s.members
+		case 1:
+			victims[0] = s.members[random.IntN(len(s.members))]
 		}
 		for _, m := range s.members {
 			require.NoError(s.t, m.process.Running())
@@ -134,36 +182,4 @@ func (s *site) convertUnderKills(random *rand.Rand, kills map[string]int) {
 	s.ledger.waitForUpdates(s.t, 10)
 	stopWriters()
 	s.requireConverted(before)
-}
-
-// waitForNewFiles waits until the names in the data directory change, but no longer than limit.
-func (m *member) waitForNewFiles(limit time.Duration) {
-	names := func() string {
-		entries, err := os.ReadDir(m.dir)
-		require.NoError(m.t, err)
-		return fmt.Sprint(entries)
-	}
-	before := names()
-	for deadline := time.Now().Add(limit); time.Now().Before(deadline) && names() == before; {
-		time.Sleep(time.Millisecond)
-	}
-}
-
-// conversionState describes how far a stopped member has come.
-func (m *member) conversionState() string {
-	exists := func(name string) bool {
-		_, err := os.Stat(filepath.Join(m.dir, name))
-		return err == nil
-	}
-	switch {
-	case !exists("member.etcd"):
-		return "offered"
-	case !exists("CONVERSION"):
-		return "converted"
-	case strings.Contains(m.log(), "starting in the converted cluster"):
-		return "joining"
-	case strings.Contains(m.log(), "loading etcd's database"):
-		return "loading"
-	}
-	return "disabled"
 }

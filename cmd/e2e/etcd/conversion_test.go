@@ -42,7 +42,8 @@ func TestPatroniReconnectsAfterTheExchangeOfTheBinary(t *testing.T) {
 	db.primary.waitForLoop(leaderLoop)
 	db.replica.waitForLoop(followerLoop)
 	db.checkReplication()
-	t.Logf("the exchange took %s, and caused %d demotions", harness.Format(downtime), len(db.primary.logged(demotion)))
+	demoted := len(db.primary.logged(demotion)) > 0
+	t.Logf("the exchange took %s. The primary was demoted in the meantime: %t", harness.Format(downtime), demoted)
 	if !testing.Short() {
 		db.checkFailover(t)
 	}
