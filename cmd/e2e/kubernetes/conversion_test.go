@@ -37,15 +37,12 @@ func TestExchangeOfTheBinaryAndTheWayBackKeepObjects(t *testing.T) {
 
 	m.checkMove("to-arakoon", func() { m.etcd.Convert(t, arakoon) })
 	m.checkMove("to-etcd", func() {
-		// The master has every acknowledged write, and accepts no more once it is alone.
-		master, err := m.etcd.Leader(t.Context())
+		// The first user enables access control, which ends the writes of the API servers.
+		files, url := unused.Config().TLS, unused.EtcdURLs()[0]
+		_, err := harness.Output("", harness.Binary(t), "user", "add", "admin", "--endpoints", url,
+			"--tls-ca-cert", files.CA, "--tls-cert", files.Cert, "--tls-key", files.Key)
 		require.NoError(t, err)
-		for i := range nodes {
-			if i != master {
-				require.NoError(t, m.etcd.Kill(i))
-			}
-		}
-		m.saveSnapshot(unused.EtcdURLs()[master], "arakoon.db")
+		m.saveSnapshot(url, "arakoon.db")
 		m.etcd.Close()
 		m.etcdOptions.Restore = []string{etcdutl, "snapshot", "restore", g.path("arakoon.db"),
 			"--bump-revision=1000000", "--mark-compacted"}
