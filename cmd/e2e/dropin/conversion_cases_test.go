@@ -208,7 +208,8 @@ func TestConversionTakesTheMembersFromTheData(t *testing.T) {
 			m.set("INITIAL_CLUSTER="+strings.Join(cluster, ","), "STRICT_RECONFIG_CHECK=false")
 			if i > 0 {
 				m.set("INITIAL_CLUSTER_STATE=existing", "INITIAL_CLUSTER_TOKEN=")
-				callUntilSuccess(t, pb.NewClusterClient(s.conns[0]).MemberAdd, &pb.MemberAddRequest{PeerURLs: []string{m.peers}})
+				request := &pb.MemberAddRequest{PeerURLs: []string{m.peers}}
+				callUntilSuccess(t, pb.NewClusterClient(s.conns[0]).MemberAdd, request)
 			}
 			launchAs(release.Etcd(t), m)
 			m.waitReady()
@@ -263,9 +264,6 @@ func TestConversionAcceptsDirectoriesThatEtcd34Created(t *testing.T) {
 	}}
 	s := stoppedSite(t, oldest, harness.Size(3, 1))
 	s.convert()
-	if testing.Short() {
-		return
-	}
 	s.kill()
 	for _, m := range s.members {
 		etcdcluster.UndoConversion(t, m.dir, "")

@@ -262,7 +262,8 @@ func (s *site) requireConverted(before []map[string]string) {
 	}
 	require.NoError(s.t, harness.Poll(s.t.Context(), timeout, func() error {
 		var got []string
-		for _, m := range callUntilSuccess(s.t, pb.NewClusterClient(s.conns[0]).MemberList, &pb.MemberListRequest{}).Members {
+		list := callUntilSuccess(s.t, pb.NewClusterClient(s.conns[0]).MemberList, &pb.MemberListRequest{})
+		for _, m := range list.Members {
 			got = append(got, fmt.Sprintf("%s %s %s %t", m.Name, m.PeerURLs, m.ClientURLs, m.IsLearner))
 		}
 		if slices.Sort(got); !slices.Equal(want, got) {
