@@ -155,7 +155,7 @@ func (c *Conversion) found(offers []Offer, now time.Time, random func([]byte)) (
 	o := c.restore
 	o.Founder = c.Offer.Name
 	for _, offer := range offers {
-		member := core.Member{Name: offer.Name, Address: offer.Address}
+		member := core.Member{Name: offer.Name, EtcdID: offer.ID, Address: offer.Address}
 		if offer.Learner {
 			o.Learners = append(o.Learners, member)
 		} else {

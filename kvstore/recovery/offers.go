@@ -12,6 +12,7 @@ import (
 // Members exchange it as JSON, so the names of its fields must not change.
 type Offer struct {
 	Name    string
+	ID      uint64 // the member keeps etcd's ID
 	Address string // the member's core.Member.Address in the new cluster
 	Learner bool
 	// Cluster is a text that identifies etcd's cluster and all of its members, as this directory records them.

@@ -45,7 +45,7 @@ func (s *settings) readEtcdDir(
 			"Otherwise %s", wal.Member, recovery.RestartEtcd)
 	}
 	o = recovery.Offer{
-		Learner: contents.Members[self].Learner, Cluster: fmt.Sprint(wal.Cluster, contents.Members),
+		ID: wal.Member, Learner: contents.Members[self].Learner, Cluster: fmt.Sprint(wal.Cluster, contents.Members),
 		Applied: contents.Applied, Commit: wal.Commit, Last: wal.Last, LastUpdate: wal.LastUpdate,
 	}
 	if wal.Term <= 1 && len(contents.Members) > 1 { // the first election leads to term 2
