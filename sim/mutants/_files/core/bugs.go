@@ -94,6 +94,11 @@ var (
 	BugNoWaitAtStart          = bug("no-wait-at-start", "test TestRecovery_AnOldMajorityWaitsForASlowSurvivor", "", "a starting voter votes without waiting for the other voters")
 	BugUnmergedSetAside       = bug("unmerged-set-aside", "test TestSuccession_ANodeJoinsOnlyIfItHasNoExtraUpdates core/replica", "", "an old member joins the recovered cluster although it holds updates beyond the recovery point")
 
+	// Converting the directories of etcd.
+	BugFoundsBesideEtcd = bug("founds-beside-etcd", "test TestConversion_LosesNoUpdateAndFoundsOneClusterUnderFaults kvstore/recovery", "", "the chosen member founds the cluster before the others have disabled their directories")
+	BugOfferBeforeSync  = bug("offer-before-sync", "test TestConversion_LosesNoUpdateAndFoundsOneClusterUnderFaults kvstore/recovery", "", "a restarted member reports its directory as disabled before that is durable")
+	BugEtcdLogIgnored   = bug("etcd-log-ignored", "test TestConversion_LosesNoUpdateAndFoundsOneClusterUnderFaults kvstore/recovery", "", "a database is converted although the logs of a majority hold later updates")
+
 	// Datacentre-aware quorums.
 	BugLocalityIgnored  = bug("locality-ignored", "scenario locality", "", "updates are chosen by a simple majority even under the locality rule")
 	BugWaiveCountsEarly = bug("waive-counts-early", "explorer waivers=1,values=0,crashes=0,slow=0,catchup=0,standers=1", "", "a waiver takes effect before a majority has accepted it")
