@@ -111,6 +111,7 @@ func (s *Server) Stats() backend.Stats {
 		BytesIn:       s.h2.BytesIn(),
 		BytesOut:      s.h2.BytesOut(),
 		FailedUpdates: s.failedUpdates.Load(),
+		Version:       Version,
 	}
 	for _, pool := range s.cfg.Gate.Stats() {
 		st.Evicted += pool.Stalls

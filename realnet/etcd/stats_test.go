@@ -32,6 +32,9 @@ func TestMetrics_ReportCallsWatchersAndKeys(t *testing.T) {
 		`grpc_server_handled_total{grpc_code="NotFound",grpc_method="Put",grpc_service="etcdserverpb.KV",grpc_type="unary"} 1`,
 		`grpc_server_started_total{grpc_method="Watch",grpc_service="etcdserverpb.Watch",grpc_type="bidi_stream"} 1`,
 		`grpc_server_handled_total{grpc_code="OK",grpc_method="Watch",grpc_service="etcdserverpb.Watch",grpc_type="bidi_stream"} 0`)
+	c.awaitSeries(`etcd_server_version{server_version="`+Version+`"} 1`, `etcd_cluster_version{cluster_version="3.7"} 1`,
+		"etcd_server_is_learner 0", "etcd_debugging_mvcc_keys_total 1", "etcd_debugging_mvcc_current_revision 2",
+		"etcd_debugging_mvcc_compact_revision 0", "etcd_debugging_mvcc_watcher_total 1")
 	stats := c.ports[0].Stats()
 	require.Positive(t, stats.BytesIn)
 	require.Positive(t, stats.BytesOut)

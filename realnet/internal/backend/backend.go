@@ -58,6 +58,7 @@ type Stats struct {
 	BytesIn       uint64 `json:"-"` // total size of the gRPC messages received
 	BytesOut      uint64 `json:"-"` // total size of the gRPC messages sent
 	FailedUpdates uint64 `json:"-"` // updates that were not admitted to the log or have an unknown outcome
+	Version       string `json:"-"` // etcd release that the port is compatible with, as MAJOR.MINOR.PATCH
 }
 
 // MethodStats holds the statistics of one gRPC method. A forwarded call is counted on the node to

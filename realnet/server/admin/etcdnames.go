@@ -2,6 +2,7 @@ package admin
 
 import (
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -51,6 +52,20 @@ var (
 	eHandling       = etcdMetric(asHistogram, "grpc_server_handling_seconds", "Time from the start of a unary call to its response.", "grpc_type", "grpc_service", "grpc_method")
 )
 
+// Metrics that common third-party dashboards use, and that have the same meaning as in etcd.
+var (
+	eServerVersion = etcdMetric(asGauge, "etcd_server_version",
+		"1 for the etcd release that this node is compatible with.", "server_version")
+	eClusterVersion = etcdMetric(asGauge, "etcd_cluster_version",
+		"1 for the major and minor version of that etcd release.", "cluster_version")
+	eIsLearner = etcdMetric(asGauge, "etcd_server_is_learner", "1 if this node does not vote.")
+
+	eKeys      = etcdMetric(asGauge, "etcd_debugging_mvcc_keys_total", "Number of keys in the etcd key space.")
+	eRevision  = etcdMetric(asGauge, "etcd_debugging_mvcc_current_revision", "Current revision of the etcd key space.")
+	eCompacted = etcdMetric(asGauge, "etcd_debugging_mvcc_compact_revision", "Revision of the last compaction.")
+	eWatchers  = etcdMetric(asGauge, "etcd_debugging_mvcc_watcher_total", "Number of etcd watchers on this node.")
+)
+
 // etcdNames emits the metrics that have etcd's names. It does nothing if the node has no etcd port.
 func (m *collector) etcdNames(c scrape, p *EtcdPage, st *replica.Status, vitals *Vitals) {
 	if p == nil || p.Port == nil {
@@ -63,9 +78,26 @@ func (m *collector) etcdNames(c scrape, p *EtcdPage, st *replica.Status, vitals 
 	c.value(eApplied, float64(st.Applied))
 	c.value(ePending, float64(st.Forwarding))
 	c.value(eFailed, float64(p.Port.FailedUpdates))
+	c.flag(eIsLearner, !st.Voter)
+	c.etcdVersions(p.Port.Version)
+	c.etcdKeySpace(p)
 	c.etcdStorage(st, vitals)
 	m.etcdPeers(c)
 	c.etcdCalls(p.Port)
+}
+
+func (c scrape) etcdVersions(release string) {
+	c.value(eServerVersion, 1, release)
+	if patch := strings.LastIndex(release, "."); patch >= 0 {
+		c.value(eClusterVersion, 1, release[:patch])
+	}
+}
+
+func (c scrape) etcdKeySpace(p *EtcdPage) {
+	c.value(eKeys, float64(p.Keys))
+	c.value(eRevision, float64(p.Revision))
+	c.value(eCompacted, float64(p.Compacted))
+	c.value(eWatchers, float64(p.Port.Watchers))
 }
 
 func (c scrape) etcdStorage(st *replica.Status, vitals *Vitals) {
