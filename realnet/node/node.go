@@ -161,8 +161,9 @@ func (n *Node) supervise(ctx context.Context) error {
 const readyInterval = 10 * time.Millisecond
 
 // WaitReady waits until the cluster has a master (leader), and this node has caught up and can vote.
-// These are the checks of the admin port's /readyz. If ctx is done or the node stops first, the error
-// includes the check that was failing. A node can become unready again at any time.
+// These are the checks of the admin port's /readyz. With Config.Etcd, it also waits for the etcd key space.
+// If ctx is done or the node stops first, the error includes the check that was failing. A node can become
+// unready again at any time.
 func (n *Node) WaitReady(ctx context.Context) error {
 	for {
 		problem := errors.New("it is reopening its files")

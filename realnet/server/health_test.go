@@ -55,6 +55,26 @@ func TestHealth_ReportsLivenessAndReadiness(t *testing.T) {
 	}
 }
 
+// A node that reported readiness without the key space could not serve a serializable read if it then
+// lost its master.
+func TestReady_WaitsForTheEtcdKeySpace(t *testing.T) {
+	t.Parallel()
+	tr := newTrio(t, 1, nil)
+	s := tr.servers[0]
+	tr.await("the node is ready", func() bool { return s.Ready() == nil })
+
+	// The replica reads this setting only when it starts, so the key space remains disabled.
+	s.cfg.EnableEtcd = true
+	tr.await("the node waits for the key space", func() bool {
+		err := s.Ready()
+		require.Error(t, err)
+		return strings.Contains(err.Error(), "etcd key space")
+	})
+
+	require.NoError(t, tr.client.Admin().EnableFeature(t.Context(), command.FeatureRevisions))
+	tr.await("the node is ready with the key space", func() bool { return s.Ready() == nil })
+}
+
 // A node that has no connection slot for clients is unhealthy, even if its state is healthy.
 func TestHealth_ANodeThatRefusesClientsIsNotReady(t *testing.T) {
 	t.Parallel()

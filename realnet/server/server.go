@@ -377,8 +377,8 @@ func (s *Server) Done() <-chan struct{} { return s.done }
 // nil after a clean shutdown. Err must not be called before the Done channel is closed.
 func (s *Server) Err() error { return s.err }
 
-// Ready returns nil if the node is running and passes all readiness checks. Otherwise it describes the
-// first check that fails.
+// Ready returns nil if the node is running and passes all readiness checks. With EnableEtcd, the node
+// must also have the etcd key space. Otherwise Ready describes the first check that fails.
 func (s *Server) Ready() error {
 	select {
 	case <-s.done:
@@ -391,7 +391,21 @@ func (s *Server) Ready() error {
 			return errors.New(c.Failing)
 		}
 	}
+	if s.cfg.EnableEtcd && !s.cfg.Nodes[s.cfg.self()].Witness && !s.hasEtcdKeySpace() {
+		return errors.New("the node has not applied the update that enables the etcd key space")
+	}
 	return nil
+}
+
+// hasEtcdKeySpace reports whether the node can read the etcd key space without a master. A member of a
+// new cluster passes the readiness checks earlier, as soon as it knows the master.
+func (s *Server) hasEtcdKeySpace() bool {
+	view, _ := s.LocalView()
+	if view == nil {
+		return false
+	}
+	defer view.Release()
+	return view.MVCC() != nil
 }
 
 // ClientAddrs returns the addresses on which the node listens for clients.
