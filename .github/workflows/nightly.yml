@@ -49,6 +49,19 @@ jobs:
           sudo --preserve-env env HOME="$HOME" PATH="$PATH" ARAKOON_E2E_NO_SKIP=1
           make e2e SUITE=etcd SHORT=1
 
+  # etcd's own black-box tests, with our binary in etcd's place. They need root for their namespaces.
+  etcd-suites:
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: go.mod
+      - run: >
+          sudo --preserve-env env HOME="$HOME" PATH="$PATH" ARAKOON_E2E_NO_SKIP=1
+          make e2e SUITE=etcd RUN=EtcdSuitesPass
+
   go-fuzz:
     runs-on: ubuntu-latest
     timeout-minutes: 120

@@ -113,7 +113,7 @@ work too. The [etcd guide](../guides/etcd.md#differences-from-etcd) lists the di
 | python-etcd3 0.12.0 with grpcio 1.86.1 | gRPC, TLS, password | Puts and lease refreshes need no second login while the token is in use. | TestTokenOfPythonEtcd3LastsWhileInUse |
 | jetcd 0.8.6 (Java) | gRPC, plaintext or TLS with a password | Locks and elections work, and exclude a Go client. | TestJetcdAndGoClientExcludeEachOther |
 | etcd-client (Rust), through its Python binding etcd-client-py 0.5.1 | gRPC, plaintext, password | Login and locks work, and the locks exclude a Go client. | TestRustClientLogsInAndLocks |
-| etcdctl 3.7.3 and etcd's Go client | gRPC, plaintext | Recorded sessions and etcd's common test suite, except for the [known differences](../../cmd/e2e/etcd/known.txt). | TestEtcdctlOutputMatchesTranscripts, TestEtcdCommonSuitePasses |
+| etcdctl 3.7.3 and etcd's Go client | gRPC, plaintext | Recorded sessions and etcd's e2e and common test suites, except for the [known differences](../../cmd/e2e/etcd/known.txt). | TestEtcdctlOutputMatchesTranscripts, TestEtcdSuitesPass |
 | etcd's grpc-proxy 3.7.3 | gRPC, plaintext, password | New watches work for longer than the lifetime of a token. | TestTokenLastsForNewWatchesThroughGRPCProxy |
 | etcd's Go client, etcd3gw, jetcd and curl | TLS, password | The [client examples](../guides/etcd-clients.md) run. | TestGuideClientExamplesRun |
 

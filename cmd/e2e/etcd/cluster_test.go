@@ -89,7 +89,7 @@ func launchEtcd(ctx context.Context, binary, dir string, spec control.Spec) (clu
 		"--election-timeout=200",
 		"--watch-progress-notify-interval=1s",
 	}
-	opts := etcdcluster.Options{Members: spec.Members, Flags: append(flags, spec.EtcdFlags...)}
+	opts := etcdcluster.Options{Members: spec.Members, Flags: flags}
 	c, err := etcdcluster.Launch(ctx, binary, dir, opts)
 	if err != nil {
 		return nil, err

@@ -30,8 +30,7 @@ type controlServer struct {
 	clusters map[int]cluster
 	lastID   int
 	// errs holds the failures to create or destroy a cluster. They fail the parent test even
-	// if the upstream test is allowed to fail. Otherwise an etcd that cannot start would
-	// excuse every failure of Arakoon.
+	// if the upstream test is allowed to fail, so that a crash of a node is never excused.
 	errs []error
 }
 
@@ -80,28 +79,14 @@ func (s *controlServer) Create(spec control.Spec, created *control.Cluster) erro
 }
 
 func (s *controlServer) Destroy(id int, _ *bool) error {
-	return s.withCluster(id, func(c cluster) error {
-		delete(s.clusters, id)
-		return s.record(c.Close())
-	})
-}
-
-func (s *controlServer) Kill(m control.Member, _ *bool) error {
-	return s.withCluster(m.Cluster, func(c cluster) error { return c.Kill(m.Index) })
-}
-
-func (s *controlServer) Start(m control.Member, _ *bool) error {
-	return s.withCluster(m.Cluster, func(c cluster) error { return c.Start(s.ctx, m.Index) })
-}
-
-func (s *controlServer) withCluster(id int, f func(cluster) error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	c, ok := s.clusters[id]
 	if !ok {
 		return fmt.Errorf("cluster %d does not exist", id)
 	}
-	return f(c)
+	delete(s.clusters, id)
+	return s.record(c.Close())
 }
 
 func (s *controlServer) record(err error) error {

@@ -3,21 +3,34 @@
 package etcd
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
+	"flag"
+	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/openvstorage/arakoon-go/cmd/e2e/etcd/control"
+	"github.com/openvstorage/arakoon-go/cmd/e2e/internal/etcdcluster"
 	"github.com/openvstorage/arakoon-go/cmd/e2e/internal/harness"
+)
+
+var (
+	realEtcdFlag = flag.Bool("upstream.etcd", false, "run the upstream suites against the real etcd instead of Arakoon")
+	groupFlag    = flag.String("upstream.group", "", "run only the upstream tests in this group of known.txt")
+	outputFlag   = flag.Bool("upstream.output", false, "log the output of every upstream test, even if its result is expected")
 )
 
 // kubernetesFiles makes the tests of Kubernetes use package control instead of an embedded etcd.
@@ -28,10 +41,11 @@ var kubernetesFiles = map[string]string{
 // TestKubernetesStorageSuitePasses runs the tests of the API server's storage layer.
 func TestKubernetesStorageSuitePasses(t *testing.T) {
 	upstreamSuite{
-		name:   "apiserver",
-		module: "k8s.io/apiserver",
-		pkg:    "pkg/storage/etcd3",
-		add:    kubernetesFiles,
+		name:    "apiserver",
+		module:  "k8s.io/apiserver",
+		pkg:     "pkg/storage/etcd3",
+		add:     kubernetesFiles,
+		command: controlledCommand,
 		short: []string{
 			"TestCompact", "TestCompactConflict", "TestConditionalDelete", "TestConsistentList",
 			"TestCreate", "TestCreateWithTTL", "TestGet", "TestGetListStreamMultiChunk",
@@ -45,10 +59,11 @@ func TestKubernetesStorageSuitePasses(t *testing.T) {
 // TestKubernetesCacherSuitePasses runs the tests of the API server's watch cache.
 func TestKubernetesCacherSuitePasses(t *testing.T) {
 	upstreamSuite{
-		name:   "cacher",
-		module: "k8s.io/apiserver",
-		pkg:    "pkg/storage/cacher",
-		add:    kubernetesFiles,
+		name:    "cacher",
+		module:  "k8s.io/apiserver",
+		pkg:     "pkg/storage/cacher",
+		add:     kubernetesFiles,
+		command: controlledCommand,
 		short: []string{
 			"TestCacherListerWatcherListWatch", "TestCompactRevision", "TestCreate",
 			"TestGuaranteedUpdateWithConflict", "TestListPaging", "TestMarkConsistent",
@@ -56,23 +71,30 @@ func TestKubernetesCacherSuitePasses(t *testing.T) {
 	}.run(t)
 }
 
-// TestEtcdCommonSuitePasses runs the tests that etcd shares between its integration and
-// end-to-end frameworks.
-func TestEtcdCommonSuitePasses(t *testing.T) {
-	upstreamSuite{
-		name:   "common",
-		module: "go.etcd.io/etcd/tests/v3",
-		pkg:    "common",
-		remove: []string{"common/e2e_test.go", "common/integration_test.go", "common/unit_test.go"},
-		add: map[string]string{
-			"common/external_test.go":           "common/external_test.go",
-			"framework/integration/clientof.go": "integration/clientof.go",
-		},
-		short: []string{
-			"TestEndpointStatus", "TestKVDelete", "TestKVGet", "TestKVPut", "TestLeaseGrantRevoke",
-			"TestMemberList", "TestTxnFail", "TestTxnSucc", "TestWaitLeader_MemberStop", "TestWatch",
-		},
-	}.run(t)
+// TestEtcdSuitesPass runs etcd's black-box tests without changing them. They start the arakoon
+// binary under the name etcd, and use the real etcdctl and etcdutl.
+func TestEtcdSuitesPass(t *testing.T) {
+	harness.RequireRoot(t, "create namespaces")
+	harness.RequireTools(t, "unshare", "ip", "sh", "bash", "curl")
+	suites := []upstreamSuite{
+		{name: "e2e", short: []string{"TestCtlV3Elect", "TestCtlV3Lock", "TestCtlV3SerializableRead"}},
+		{name: "common", short: []string{"TestKVDelete", "TestLeaseGrantRevoke", "TestMemberList", "TestTxnSucc"}},
+	}
+	var total share
+	for _, s := range suites {
+		s.module = "go.etcd.io/etcd/tests/v3"
+		s.pkg = s.name
+		s.tags = "e2e"
+		s.command = exchangedBinaryCommand
+		// These tests mostly wait for elections and timeouts.
+		s.parallel = 4
+		t.Run(s.name, func(t *testing.T) {
+			result := s.run(t)
+			total.passed += result.passed
+			total.comparable += result.comparable
+		})
+	}
+	t.Logf("in total, %s passes %v", storeUnderTest().name, total)
 }
 
 // upstreamSuite is a test package in another project's module.
@@ -81,83 +103,164 @@ type upstreamSuite struct {
 	name   string
 	module string
 	// pkg is the directory of the package within the module.
-	pkg string
-	// remove lists files that are deleted from the copy of the module.
-	remove []string
+	pkg  string
+	tags string
 	// add maps paths in the copy of the module to their contents in testdata/upstream.
 	add map[string]string
-	// short lists the tests that run with -short. The real etcd passes all of them.
+	// command returns the command that runs the test binary with args against a store.
+	command func(t *testing.T, st store, b *testBinary, args []string) *exec.Cmd
+	// parallel is the number of tests that run at the same time. Zero means 1.
+	parallel int
+	// short lists the tests that run with -short.
 	short []string
 }
 
-// run runs each upstream test as a subtest. A subtest fails if etcd passes the upstream test,
-// Arakoon does not, and known.txt does not list it.
-func (s upstreamSuite) run(t *testing.T) {
+// controlledCommand runs a suite that requests its clusters through package control.
+func controlledCommand(t *testing.T, st store, b *testBinary, args []string) *exec.Cmd {
+	cmd := exec.CommandContext(t.Context(), b.path, append(args, "-test.parallel=8", "-test.timeout=10m")...)
+	cmd.Dir = b.dir
+	cmd.Env = append(cmd.Environ(), control.AddressEnv+"="+serveControl(t, st))
+	return cmd
+}
+
+// exchangedBinaryCommand runs a suite that starts the programs in the directory -bin-dir. It has its own
+// network namespace because it uses fixed ports, and its own PID namespace so that no server outlives it.
+func exchangedBinaryCommand(t *testing.T, st store, b *testBinary, args []string) *exec.Cmd {
+	// The path must be short, because the tests create Unix sockets below it.
+	dir, err := os.MkdirTemp("", "etcd-")
+	require.NoError(t, err)
+	t.Cleanup(func() { assert.NoError(t, os.RemoveAll(dir)) })
+	require.NoError(t, os.Symlink(st.binary(t), filepath.Join(dir, "etcd")))
+	require.NoError(t, os.Symlink(etcdcluster.Etcdctl(t), filepath.Join(dir, "etcdctl")))
+	require.NoError(t, os.Symlink(etcdcluster.Etcdutl(t), filepath.Join(dir, "etcdutl")))
+
+	// Some tests leave a data directory in their working directory. All expect the certificates beside it.
+	workDir := filepath.Join(dir, "work")
+	require.NoError(t, os.Mkdir(workDir, 0o700))
+	require.NoError(t, os.Symlink(filepath.Join(b.dir, "..", "fixtures"), filepath.Join(dir, "fixtures")))
+
+	// The shell remains process 1, which collects orphaned servers.
+	isolate := []string{"--net", "--pid", "--kill-child", "--mount-proc", "sh", "-c", `ip link set lo up && "$@"; exit`, "sh"}
+	test := []string{b.path, "-bin-dir=" + dir, "-test.timeout=5m"}
+	cmd := exec.CommandContext(t.Context(), "unshare", slices.Concat(isolate, test, args)...)
+	cmd.Dir = workDir
+	cmd.Env = append(cmd.Environ(), "TMPDIR="+dir, "no_proxy=*", "NO_PROXY=*")
+	return cmd
+}
+
+func storeUnderTest() store {
+	if *realEtcdFlag {
+		return realEtcd
+	}
+	return arakoon
+}
+
+// share counts top-level tests.
+type share struct {
+	// comparable is the number of tests that ran, and that etcd passes reliably.
+	comparable int
+	// passed is the number of those that have passed.
+	passed int
+}
+
+func (s share) String() string {
+	return fmt.Sprintf("%d of the %d tests that etcd passes (%d%%)", s.passed, s.comparable, 100*s.passed/max(s.comparable, 1))
+}
+
+// run runs each selected upstream test as a subtest. A test whose result differs from known.txt is
+// repeated at the end, when no other test competes for the CPU. Only the repetition can fail.
+func (s upstreamSuite) run(t *testing.T) share {
+	known := readKnownResults(t)
+	groupOf := known.tests[s.name]
 	binary := s.build(t)
-	known := knownDifferences(t, s.name)
-	tests := binary.list(t)
+	tests := s.selection(t, binary.list(t), known)
+
+	var mu sync.Mutex
+	results := map[string]outcome{}
+	var running errgroup.Group
+	running.SetLimit(max(s.parallel, 1))
+	for _, name := range tests {
+		running.Go(func() error {
+			t.Run(name, func(t *testing.T) {
+				got := binary.check(t, name, groupOf[name], t.Logf)
+				mu.Lock()
+				defer mu.Unlock()
+				results[name] = got
+			})
+			return nil
+		})
+	}
+	require.NoError(t, running.Wait())
+
+	var result share
+	failures := map[string]int{}
+	for _, name := range slices.Sorted(maps.Keys(results)) {
+		got := results[name]
+		group := groupOf[name]
+		if !group.allows(got, *realEtcdFlag) {
+			t.Run(name+"/again", func(t *testing.T) { got = binary.check(t, name, group, t.Errorf) })
+		}
+		if group.kind == ignored || got == inapplicable {
+			continue
+		}
+		result.comparable++
+		if got == passed {
+			result.passed++
+		} else {
+			failures[cmp.Or(group.name, "unlisted")]++
+		}
+	}
+	t.Logf("%s passes %v. Failures by group: %v", storeUnderTest().name, result, failures)
+	return result
+}
+
+// selection returns those of the suite's tests that -short and -upstream.group select.
+func (s upstreamSuite) selection(t *testing.T, tests []string, known knownResults) []string {
+	groupOf := known.tests[s.name]
+	for name := range groupOf {
+		require.True(t, slices.Contains(tests, name), "known.txt lists %s %s, which does not exist", s.name, name)
+	}
 	if testing.Short() {
 		require.Subset(t, tests, s.short, "the selection for -short names a test that does not exist")
 		tests = s.short
 	}
-	arakoonCounts := map[outcome]int{}
-	etcdCounts := map[outcome]int{}
-	for _, name := range tests {
-		t.Run(name, func(t *testing.T) {
-			reference := passed
-			if !testing.Short() {
-				reference, _ = binary.run(t, realEtcd, name)
-				etcdCounts[reference]++
-			}
-			got, output := binary.run(t, arakoon, name)
-			arakoonCounts[got]++
-			isKnown := slices.ContainsFunc(known, func(p *regexp.Regexp) bool { return p.MatchString(name) })
-			switch {
-			case got == passed:
-			case reference != passed:
-				t.Logf("%s on Arakoon, but also %s on etcd", got, reference)
-			case isKnown:
-				t.Logf("%s on Arakoon, as listed in known.txt", got)
-			default:
-				t.Errorf("%s on Arakoon, but etcd passes it and known.txt does not list it:\n%s", got, output)
-			}
-		})
+	if *groupFlag == "" {
+		return tests
 	}
-	t.Logf("Arakoon: %v", arakoonCounts)
-	if !testing.Short() {
-		t.Logf("etcd: %v", etcdCounts)
-	}
+	require.Contains(t, known.groups, *groupFlag, "known.txt has no such group")
+	return slices.DeleteFunc(slices.Clone(tests), func(name string) bool { return groupOf[name].name != *groupFlag })
 }
 
-// knownDifferences returns the patterns that known.txt lists for a suite.
-func knownDifferences(t *testing.T, suite string) []*regexp.Regexp {
-	text, err := os.ReadFile("known.txt")
-	require.NoError(t, err)
-	var patterns []*regexp.Regexp
-	for line := range strings.Lines(string(text)) {
-		fields := strings.Fields(line)
-		if len(fields) < 2 || fields[0] != suite {
-			continue
+// check runs one upstream test, and calls unexpected if the test's group does not allow the result.
+func (b *testBinary) check(t *testing.T, name string, group knownGroup, unexpected func(string, ...any)) outcome {
+	st := storeUnderTest()
+	got, output := b.run(t, st, name)
+	if got == skipped {
+		// Most tests skip themselves for lack of a special build, but a test could also react to the server.
+		if reference, _ := b.run(t, realEtcd, name); reference == skipped {
+			got = inapplicable
 		}
-		pattern, err := regexp.Compile("^(?:" + fields[1] + ")$")
-		require.NoError(t, err)
-		patterns = append(patterns, pattern)
 	}
-	return patterns
+	if group.allows(got, *realEtcdFlag) {
+		t.Logf("%s: %s (%v)", st.name, got, group)
+	} else {
+		unexpected("%s: unexpectedly %s (%v)", st.name, got, group)
+	}
+	if *outputFlag || t.Failed() && got != passed {
+		t.Log(output)
+	}
+	return got
 }
 
-// build compiles the suite from a modified copy of its module. A copy is needed because the go
-// command does not apply -overlay to the module cache. The copy has a fixed path below bin/,
-// because the build cache depends on the path.
-func (s upstreamSuite) build(t *testing.T) testBinary {
+// build compiles the suite from a copy of its module. A copy is needed because the go command does
+// not apply -overlay to the module cache. The copy has a fixed path below bin/, because the
+// build cache depends on the path.
+func (s upstreamSuite) build(t *testing.T) *testBinary {
 	moduleCopy := filepath.Join(harness.Root(t), "bin", "e2e-etcd", strings.ReplaceAll(s.module, "/", "_"))
 	var original struct{ Dir string }
 	require.NoError(t, json.Unmarshal([]byte(goCommand(t, "mod", "download", "-json", s.module)), &original))
 	require.NoError(t, os.RemoveAll(moduleCopy))
 	require.NoError(t, os.CopyFS(moduleCopy, os.DirFS(original.Dir)))
-	for _, path := range s.remove {
-		require.NoError(t, os.Remove(filepath.Join(moduleCopy, path)))
-	}
 	for path, source := range s.add {
 		copyFile(t, filepath.Join("testdata", "upstream", source), filepath.Join(moduleCopy, path))
 	}
@@ -167,8 +270,9 @@ func (s upstreamSuite) build(t *testing.T) testBinary {
 	copyFile(t, "go.mod", modFile)
 	copyFile(t, "go.sum", filepath.Join(dir, "go.sum"))
 	goCommand(t, "mod", "edit", "-replace="+s.module+"="+moduleCopy, modFile)
-	binary := testBinary{path: filepath.Join(dir, s.name+".test"), dir: filepath.Join(moduleCopy, s.pkg)}
-	goCommand(t, "test", "-mod=mod", "-modfile="+modFile, "-vet=off", "-c", "-o", binary.path, s.module+"/"+s.pkg)
+	binary := &testBinary{suite: s, path: filepath.Join(dir, s.name+".test"), dir: filepath.Join(moduleCopy, s.pkg)}
+	goCommand(t, "test", "-mod=mod", "-modfile="+modFile, "-tags="+s.tags, "-vet=off",
+		"-c", "-o", binary.path, s.module+"/"+s.pkg)
 	return binary
 }
 
@@ -188,12 +292,13 @@ func copyFile(t *testing.T, from, to string) {
 
 // testBinary is a compiled upstream suite.
 type testBinary struct {
-	path string
+	suite upstreamSuite
+	path  string
 	// dir is the source directory of the package, in which its tests expect to run.
 	dir string
 }
 
-func (b testBinary) list(t *testing.T) []string {
+func (b *testBinary) list(t *testing.T) []string {
 	output, err := harness.Output(b.dir, b.path, "-test.list=^Test")
 	require.NoError(t, err)
 	tests := regexp.MustCompile(`(?m)^Test\w*$`).FindAllString(output, -1)
@@ -203,10 +308,8 @@ func (b testBinary) list(t *testing.T) []string {
 
 // run runs one upstream test against a store. Each test has its own process, so that a panic or
 // a timeout does not affect the others.
-func (b testBinary) run(t *testing.T, st store, name string) (outcome, string) {
-	cmd := exec.CommandContext(t.Context(), b.path, "-test.v", "-test.parallel=8", "-test.timeout=10m", "-test.run=^"+name+"$")
-	cmd.Dir = b.dir
-	cmd.Env = append(cmd.Environ(), control.AddressEnv+"="+serveControl(t, st))
+func (b *testBinary) run(t *testing.T, st store, name string) (outcome, string) {
+	cmd := b.suite.command(t, st, b, []string{"-test.v", "-test.run=^" + name + "$"})
 	output, err := cmd.CombinedOutput()
 	if _, ok := errors.AsType[*exec.ExitError](err); ok {
 		return failed, string(output)
@@ -222,6 +325,8 @@ const (
 	passed  outcome = "passed"
 	failed  outcome = "failed"
 	skipped outcome = "skipped"
+	// inapplicable is the outcome of a test that is skipped on the real etcd too.
+	inapplicable outcome = "skipped, as on etcd"
 )
 
 var resultLine = regexp.MustCompile(`(?m)^\s*--- (PASS|SKIP): (\S+) `)

@@ -1,8 +1,8 @@
-// Package control lets the upstream test suites of Kubernetes and etcd use clusters that another
-// process manages. The suites run as children of this module's tests, which serve the requests
-// with net/rpc on a loopback port.
+// Package control lets the test suites of Kubernetes use clusters that another process manages.
+// The suites run as children of this module's tests, which serve the requests with net/rpc on a
+// loopback port.
 //
-// The package is not internal, because it is imported by copies of the upstream modules.
+// The package is not internal, because it is imported by a copy of the upstream module.
 package control
 
 import (
@@ -17,15 +17,11 @@ const (
 	AddressEnv = "ARAKOON_E2E_CONTROL"
 	// Service is the name under which the server registers its methods.
 	Service = "Control"
-	// MaxMembers is the size of the largest cluster that a test may request.
-	MaxMembers = 3
 )
 
 // Spec describes a cluster to create.
 type Spec struct {
 	Members int
-	// EtcdFlags are passed to the members of a real etcd. Arakoon ignores them.
-	EtcdFlags []string
 }
 
 // Cluster identifies a running cluster.
@@ -35,19 +31,9 @@ type Cluster struct {
 	Endpoints []string
 }
 
-// Member identifies a member by the ID of its cluster and its index in Cluster.Endpoints.
-type Member struct {
-	Cluster int
-	Index   int
-}
-
 // NewCluster returns a new, empty cluster at revision 1, which is destroyed when the test ends.
-// It skips the test if spec asks for more than [MaxMembers] members.
 func NewCluster(t testing.TB, spec Spec) Cluster {
 	t.Helper()
-	if spec.Members > MaxMembers {
-		t.Skipf("the test needs %d members, but at most %d are supported", spec.Members, MaxMembers)
-	}
 	var c Cluster
 	if err := call("Create", spec, &c); err != nil {
 		t.Fatal(err)
@@ -58,16 +44,6 @@ func NewCluster(t testing.TB, spec Spec) Cluster {
 		}
 	})
 	return c
-}
-
-// Kill kills member i with SIGKILL and waits for it to exit.
-func (c Cluster) Kill(i int) error {
-	return call("Kill", Member{Cluster: c.ID, Index: i}, nil)
-}
-
-// Start restarts member i and waits until it is ready.
-func (c Cluster) Start(i int) error {
-	return call("Start", Member{Cluster: c.ID, Index: i}, nil)
 }
 
 func call(method string, request, response any) error {
