@@ -235,9 +235,10 @@ func (s upstreamSuite) selection(t *testing.T, tests []string, known knownResult
 func (b *testBinary) check(t *testing.T, name string, group knownGroup, unexpected func(string, ...any)) outcome {
 	st := storeUnderTest()
 	got, output := b.run(t, st, name)
-	if got == skipped {
-		// Most tests skip themselves for lack of a special build, but a test could also react to the server.
-		if reference, _ := b.run(t, realEtcd, name); reference == skipped {
+	// A test may skip itself for lack of a special build, or fail because we have replaced a file of its
+	// suite. The server is not the cause if the real etcd has the same result.
+	if got == skipped || got == failed && group.kind == unlisted && len(b.suite.add) > 0 {
+		if reference, _ := b.run(t, realEtcd, name); reference == got {
 			got = inapplicable
 		}
 	}
@@ -325,8 +326,8 @@ const (
 	passed  outcome = "passed"
 	failed  outcome = "failed"
 	skipped outcome = "skipped"
-	// inapplicable is the outcome of a test that is skipped on the real etcd too.
-	inapplicable outcome = "skipped, as on etcd"
+	// inapplicable is the outcome of a test that cannot run here, even on the real etcd.
+	inapplicable outcome = "not passed, as on etcd"
 )
 
 var resultLine = regexp.MustCompile(`(?m)^\s*--- (PASS|SKIP): (\S+) `)
