@@ -242,12 +242,13 @@ func (b *testBinary) check(t *testing.T, name string, group knownGroup, unexpect
 			got = inapplicable
 		}
 	}
-	if group.allows(got, *realEtcdFlag) {
+	expected := group.allows(got, *realEtcdFlag)
+	if expected {
 		t.Logf("%s: %s (%v)", st.name, got, group)
 	} else {
 		unexpected("%s: unexpectedly %s (%v)", st.name, got, group)
 	}
-	if *outputFlag || t.Failed() && got != passed {
+	if *outputFlag || !expected && got != passed {
 		t.Log(output)
 	}
 	return got
