@@ -87,7 +87,9 @@ func (t *Transport) forget(in *incoming) {
 func (t *Transport) receive(in *incoming) {
 	t.setSocketOptions(in.conn)
 	if why := t.acceptHandshake(in); why != nil {
-		t.warnings.Warn(why.cause, "remote", in.conn.RemoteAddr().String(), "reason", why.detail)
+		if why.cause != "" {
+			t.warnings.Warn(why.cause, "remote", in.conn.RemoteAddr().String(), "reason", why.detail)
+		}
 		return
 	}
 	defer closeOnDone(in.peer.ctx, in.conn)()
@@ -100,7 +102,7 @@ func (t *Transport) receive(in *incoming) {
 }
 
 // rejection describes why a connection to the messaging port was refused. The detail is logged
-// locally and is never sent to the remote end.
+// locally and is never sent to the remote end. The zero value ends a connection without a warning.
 type rejection struct {
 	cause  guard.Cause
 	detail string
@@ -205,7 +207,9 @@ func (t *Transport) handleIntroduction(in *incoming, h handshake.Hello) (why *re
 	announced = announced.SeenFrom(in.conn.LocalAddr(), in.conn.RemoteAddr())
 	in.caller = route.Caller{Identity: intro.Identity, Announced: announced.Messaging(),
 		Proven: intro.Signed(h, t.table.Load().Cluster, t.incarnation)}
-	if in.peer == nil && in.caller.Proven && !t.table.Load().Seats[t.self].FileOnly {
+	// An arriving node can only send. It is not dialled until the master has made it a member.
+	arrives := t.table.Load().reserves(intro.Address) && address.ValidNodeName(h.From)
+	if in.peer == nil && (in.caller.Proven || arrives) && !t.table.Load().Seats[t.self].FileOnly {
 		in.peer = t.requestSeat(in, h.From)
 	}
 	own := handshake.Introduction{Identity: t.identity(in.version)}
@@ -278,6 +282,9 @@ func (t *Transport) rejectForeign(conn net.Conn, first [4]byte, err error) *reje
 		t.stats.badHandshake.Add(1)
 		return &rejection{"refused a connection to the messaging port: invalid handshake", err.Error()}
 	}
+	if what == "HTTP" && t.answerProbe(conn, first) {
+		return &rejection{}
+	}
 	t.stats.foreign.Add(1)
 	if what == "TLS" {
 		_, _ = io.WriteString(conn, certs.PlaintextResponse) // the hint is best effort
@@ -339,6 +346,12 @@ func (t *Transport) nextFrame(envs []core.Envelope, fr *frame.Reader, in *incomi
 	if b != nil { // otherwise more fragments of the frame will follow
 		t.stats.framesIn.Add(1)
 	}
+	known := len(envs)
 	envs, err = frame.Envelopes(envs, b, in.peer.seat, t.self)
+	for i := known; i < len(envs); i++ {
+		if probe, ok := envs[i].Msg.(*core.Probe); ok {
+			probe.Address = in.caller.Address
+		}
+	}
 	return envs, frame.HeaderSize + 1 + len(b), err
 }

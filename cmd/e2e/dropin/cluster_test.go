@@ -131,7 +131,7 @@ func TestASingleNodeNotifiesSystemdAndIsManagedThroughItsClientURL(t *testing.T)
 		}
 	}
 	require.Equal(t, "404", httpStatus(append(admin, m.clients+"/debug/pprof/")...))
-	for _, call := range []string{"member add m1 --peer-urls http://127.0.0.1:1", "user add u:p", "auth enable"} {
+	for _, call := range []string{"user add u:p", "auth enable"} {
 		_, err := harness.Output("", etcdcluster.Etcdctl(t), append(strings.Fields(call), "--endpoints", m.clients)...)
 		require.ErrorContains(t, err, "is not supported. Next: ")
 		require.NotRegexp(t, fileAdvice, err.Error())
@@ -191,7 +191,7 @@ func TestASerializableReadAfterAKillReturnsTheLastUpdate(t *testing.T) {
 	}
 }
 
-func TestEtcdsDirectoryAndPeersAreRefusedAndASnapshotMovesTheData(t *testing.T) {
+func TestPeersThatRunEtcdAreRefusedAndASnapshotMovesTheData(t *testing.T) {
 	all := newMembers(t, 3, "http", "http")
 	ours := all[0].binary
 	for _, m := range all {
@@ -202,7 +202,7 @@ func TestEtcdsDirectoryAndPeersAreRefusedAndASnapshotMovesTheData(t *testing.T) 
 	m.etcdctl("put", "key", "value")
 	m.process.Kill()
 	m.binary = ours
-	m.requireRefusal("is a data directory of etcd")
+	m.requireRefusal("runs etcd")
 	require.NoError(t, os.RemoveAll(m.dir))
 	m.requireRefusal("runs etcd")
 

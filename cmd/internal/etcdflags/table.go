@@ -25,7 +25,7 @@ const experimental = "experimental-"
 // groups lists all flags of etcd 3.5 to 3.7. A flag that restricts access must never be ignored.
 var groups = []group{
 	{mapped, "name=default", "The name of the node. The only member of a cluster keeps the name in its files."},
-	{mapped, "data-dir wal-dir", "The options home and tlog_dir."},
+	{mapped, "data-dir wal-dir", "The options home and tlog_dir. The data of a stopped etcd is converted."},
 	{mapped, "config-file", "A YAML file that replaces all other flags and variables."},
 	{mapped, "listen-client-urls=http://localhost:2379 listen-client-http-urls",
 		"Each URL serves both gRPC and HTTP. Its scheme is http, https, unix or unixs."},
@@ -35,7 +35,8 @@ var groups = []group{
 		"The options cluster, ip and messaging_port."},
 	{mapped, "initial-cluster-state=new", "With the value existing, an empty node never bootstraps."},
 	{mapped, "bootstrap-without", "Not a flag of etcd. Starts a new cluster without the listed members."},
-	{mapped, "initial-cluster-token=etcd-cluster", "The option cluster_id, for an empty node."},
+	{mapped, "initial-cluster-token=etcd-cluster",
+		"The option cluster_id, for an empty node. A node that joins a running cluster takes over its token."},
 	{mapped, "listen-metrics-urls", "Serves only /metrics, /health, /livez and /readyz."},
 	{mapped, "cert-file key-file", "The certificate of the client URLs."},
 	{mapped, "client-cert-file client-key-file", "The certificate with which the node queries other members' client URLs."},
@@ -53,6 +54,7 @@ var groups = []group{
 		"The option history_age. In revision mode, only the size of the history is limited."},
 	{mapped, "quota-backend-bytes", "The option history_bytes, 2 GiB by default. Live keys are not limited."},
 	{mapped, "election-timeout", "The option lease_period_ms."},
+	{mapped, "max-learners=1", "Limits the learners that MemberAdd creates through this node."},
 	{mapped, "max-txn-ops max-request-bytes", "The options etcd_max_txn_ops and etcd_max_request_bytes."},
 	{mapped, "watch-progress-notify-interval=0", "The option etcd_progress_ms."},
 	{mapped, "log-level=info log-outputs=default", "The options log_level and log_sinks."},
@@ -60,7 +62,7 @@ var groups = []group{
 
 	{ignored, "unsafe-no-fsync=false", "Arakoon always syncs its log."},
 	{ignored, `heartbeat-interval initial-election-tick-advance=true pre-vote=true raft-read-timeout
-		raft-write-timeout strict-reconfig-check=true max-learners downgrade-check-time`,
+		raft-write-timeout strict-reconfig-check=true downgrade-check-time`,
 		"Arakoon uses Paxos, whose timing follows from --election-timeout."},
 	{ignored, `snapshot-count snapshot-catchup-entries max-snapshots max-wals backend-batch-interval
 		backend-batch-limit backend-bbolt-freelist-type bootstrap-defrag-threshold-megabytes compaction-batch-limit

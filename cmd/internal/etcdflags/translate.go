@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore/recovery"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
@@ -17,7 +18,8 @@ import (
 type machine struct {
 	hostname string
 	// clusterID is the ID in the node's transaction log, or empty if the node has no log.
-	clusterID string
+	clusterID   string
+	hasEtcdData bool // etcd has run in the data directory
 }
 
 const (
@@ -31,7 +33,15 @@ var logLevels = map[string]slog.Level{
 
 func (s *settings) dataDir() string { return cmp.Or(s.get("data-dir"), s.get("name")+".etcd") }
 
-func (s *settings) tlogDir() string { return cmp.Or(s.get("wal-dir"), s.dataDir()) }
+func (s *settings) tlogDir() string { return cmp.Or(s.walDir(), s.dataDir()) }
+
+// walDir returns the value of --wal-dir, or "" if it names etcd's default, which a conversion renames.
+func (s *settings) walDir() string {
+	if filepath.Clean(s.get("wal-dir")) == filepath.Join(s.dataDir(), recovery.EtcdDir, "wal") {
+		return ""
+	}
+	return s.get("wal-dir")
+}
 
 // translate returns the configuration that the flags describe, whose first node is the local one. It performs no
 // I/O. The result does not pass through the format of a configuration file, in which a path cannot have spaces.
@@ -57,7 +67,7 @@ func (s *settings) translate(m machine) (*config.Config, error) {
 	}
 	s.translateTLS(cfg, m.hostname)
 	s.translateClientURLs(cfg, m.hostname)
-	s.translateMembers(cfg, m.clusterID != "")
+	s.translateMembers(cfg, m.clusterID != "" || m.hasEtcdData)
 	return cfg, s.err
 }
 
@@ -72,6 +82,7 @@ func (s *settings) localNode() config.Node {
 			EtcdFlags:    true,
 			EtcdProgress: s.duration("watch-progress-notify-interval", "", 100*time.Millisecond, time.Hour),
 			Reporting:    config.Off,
+			MaxLearners:  uint8(s.number("max-learners", config.Range{Min: 1, Max: core.MaxMembers})),
 		},
 	}
 	for output := range strings.SplitSeq(s.get("log-outputs"), ",") {

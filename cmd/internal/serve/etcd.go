@@ -2,7 +2,9 @@ package serve
 
 import (
 	"context"
+	"log/slog"
 	"slices"
+	"time"
 
 	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/etcd"
@@ -19,6 +21,9 @@ type EtcdOptions struct {
 	// Container lets root use directories that other users can change, with a warning. etcd's image runs as
 	// root, and its volumes are often writable by everyone or belong to a user of the host.
 	Container bool
+	// BeforeStart is called once the log is open, and may change Config. If ready is not nil, it is called
+	// when the node becomes ready.
+	BeforeStart func(*slog.Logger) (ready func() error, err error)
 }
 
 // load returns the current configuration.
@@ -30,9 +35,14 @@ func (o *NodeOptions) load() (*config.Config, []config.Warning, error) {
 }
 
 // announceLikeEtcd logs the messages for which scripts wait, as soon as the node is ready.
-func (r *runningNode) announceLikeEtcd() {
+func (r *runningNode) announceLikeEtcd(ready func() error) {
 	if r.node.WaitReady(context.Background()) != nil {
 		return // the node has stopped
+	}
+	if ready != nil {
+		if err := ready(); err != nil {
+			r.log.Error("failed to record the end of the conversion, which the next start repeats", "reason", err)
+		}
 	}
 	r.log.Info("ready to serve client requests")
 	for _, address := range r.section.Listen.Etcd {
@@ -41,5 +51,39 @@ func (r *runningNode) announceLikeEtcd() {
 			message = "serving client traffic insecurely; this is strongly discouraged!"
 		}
 		r.log.Info(message, "address", address)
+	}
+}
+
+// removalGrace is how long a removed node keeps running without receiving an entry. It lets the call that has
+// removed the node return, and lets a node that was added again find a peer that knows this.
+const removalGrace = 2 * time.Second
+
+// removed returns a channel that is closed when a node with etcd's flags has been removed from its cluster, because
+// etcd then exits. A node without data keeps waiting, because its name may be about to be added again.
+func (r *runningNode) removed() <-chan struct{} {
+	if r.options.Etcd == nil {
+		return nil
+	}
+	removed := make(chan struct{})
+	go func() {
+		before := r.status()
+		for !r.stopsWithin(removalGrace) {
+			now := r.status()
+			if before.NotifiedOfRemoval && now.NotifiedOfRemoval && before.Commit == now.Commit && !now.Cluster.IsZero() {
+				close(removed)
+				return
+			}
+			before = now
+		}
+	}()
+	return removed
+}
+
+func (r *runningNode) stopsWithin(d time.Duration) bool {
+	select {
+	case <-r.node.Done():
+		return true
+	case <-time.After(d):
+		return false
 	}
 }

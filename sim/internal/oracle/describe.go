@@ -99,6 +99,8 @@ func describeForwarding(msg core.Message) string {
 		return fmt.Sprintf("QueryReply origin=%x items=%d", m.Origin, len(m.Items))
 	case *core.SpaceReport, *core.DiscardRequest, *core.IntactQuery, *core.IntactReply, *core.DiscardPermit, *core.LogHold, *core.LogRead:
 		return fmt.Sprintf("%s %+v", MessageNames[m.Kind()], m)
+	case *core.MemberCall, *core.MemberReply:
+		return fmt.Sprintf("%s %+v", MessageNames[m.Kind()], m)
 	case *core.LogReadReply:
 		return fmt.Sprintf("LogReadReply %+v %s", m.Ticket, describeEntries(m.Entries))
 	default:
@@ -142,4 +144,4 @@ var MessageNames = [...]string{"", "Probe", "Identity", "PreVote", "PreVoteGrant
 	"SnapshotFetch", "SnapshotChunk", "Report", "ReportReply", "Renew", "Renewed", "Forward", "ForwardReply",
 	"ReadIndex", "ReadIndexReply", "Query", "QueryReply", "Removal", "Compare", "CompareReply", "Obsolete", "Loss",
 	"SpaceReport", "DiscardRequest", "IntactQuery", "IntactReply", "DiscardPermit", "LogHold", "LogRead", "LogReadReply",
-	"Confirm", "Confirmed"}
+	"Confirm", "Confirmed", "MemberCall", "MemberReply"}
