@@ -79,11 +79,12 @@ func printMembers(a *term.App, ms *clusterinfo.Membership) error {
 	if a.IsJSON() {
 		return a.PrintJSON(term.Object{"source": ms.Source, "master": ms.Master, "cluster_incarnation": ms.Cluster,
 			"at": ms.Instance, "epoch": ms.Epoch,
-			"voters": ms.Voters, "needed": ms.Needed, "changing": ms.Changing, "members": ms.Members})
+			"voters": ms.Voters, "needed": ms.Needed, "changing": ms.Changing,
+			"members": slices.Concat(ms.Members, ms.Reservations)})
 	}
 	t := a.NewTable("NODE", "VOTES", "MEMBER", "DISK", "ADDRESS", "DATACENTRE", "NOTE")
-	for i := range ms.Members {
-		t.Row(memberCells(&ms.Members[i])...)
+	for _, m := range slices.Concat(ms.Members, ms.Reservations) {
+		t.Row(memberCells(&m)...)
 	}
 	if err := t.End(); err != nil || a.Flags.Output != term.OutputTable {
 		return err
@@ -143,7 +144,8 @@ func memberRemoveCommand(a *term.App) *cobra.Command {
 		Short: "Remove a voter or a learner",
 		Long: `Remove a voter or a learner, whether or not it is running. Removing a node that is
 still joining cancels the add or replace. After the command succeeds, the machine
-can be shut down.` + membershipChangeHelp,
+can be shut down. For a node that "etcdctl member add" has added and that has not
+started, NODE is the ID that "arakoon status" shows.` + membershipChangeHelp,
 		Example: "  arakoon member remove arakoon_4",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
