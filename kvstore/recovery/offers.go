@@ -88,7 +88,7 @@ func collectOffers(own Offer, peers []Peer) (offers []Offer, missing []Peer, err
 }
 
 // RestartEtcd is the next step for directories that etcd has left incomplete or unequal.
-const RestartEtcd = "start etcd once more on all members, wait until all are healthy, and stop them cleanly"
+const RestartEtcd = "start etcd 3.5 or later once more on all members, wait until all are healthy, and stop them cleanly"
 
 // chooseFounder returns the name of the voter with the most advanced database, provided that this database
 // contains every update that etcd can have committed. Replaying the rest of a log would need all of etcd's logic.

@@ -20,7 +20,7 @@ import (
 )
 
 // restartAdvice is part of the refusal for databases that may lack committed updates.
-const restartAdvice = "start etcd once more"
+const restartAdvice = "once more on all members"
 
 func TestConversionAfterCleanStopsLosesNothing(t *testing.T) { convertAfterStops(t, syscall.SIGTERM) }
 

@@ -35,6 +35,11 @@ const (
 	reportInterval = 10 * time.Second
 )
 
+var stepNames = map[recovery.Step]string{
+	recovery.StepChecking: "checking etcd's database",
+	recovery.StepLoading:  "loading etcd's database",
+}
+
 // conversion runs a recovery.Conversion with the real files and peers.
 type conversion struct {
 	app      *term.App
@@ -59,8 +64,7 @@ func (c *conversion) run(ctx context.Context) error {
 		path = filepath.Join(s.dataDir(), recovery.EtcdDir)
 	}
 	progress := func(step recovery.Step, _, _ int64) error {
-		c.report(map[recovery.Step]string{
-			recovery.StepChecking: "checking etcd's database", recovery.StepLoading: "loading etcd's database"}[step])
+		c.report(stepNames[step])
 		return ctx.Err()
 	}
 	db, err := backupcmd.OpenEtcdDatabase(filepath.Join(path, "snap", "db"))

@@ -33,6 +33,7 @@ func (s *settings) readEtcdDir(
 	}
 	contents := &db.Snapshot.Contents
 	self := slices.IndexFunc(contents.Members, func(m etcdsnapshot.Member) bool { return m.ID == wal.Member })
+	neverLed := wal.Term <= 1 // the first election leads to term 2
 	switch {
 	case contents.AuthEnabled:
 		return o, errors.New("etcd has authentication enabled, and its users cannot be converted yet. " +
@@ -40,6 +41,11 @@ func (s *settings) readEtcdDir(
 	case slices.Contains(contents.Alarms.First, etcdsnapshot.AlarmCorrupt):
 		return o, errors.New("etcd has raised the alarm CORRUPT, so the data of its members differ. " +
 			"Next: start etcd, replace the corrupt member, and disarm the alarm")
+	case neverLed && wal.Last != uint64(len(contents.Members)):
+		// The log of such a directory has one entry for each member. etcd 3.4 leaves the members of the snapshot in the
+		// database, so this member could mistake itself for the only one.
+		return o, errors.New("etcd's log and database list different members. " +
+			"Next: restore the snapshot with etcdutl 3.5 or later. Otherwise " + recovery.RestartEtcd)
 	case self < 0:
 		return o, fmt.Errorf("etcd's database does not list this member, %x. Next: if it was removed, empty the directory. "+
 			"Otherwise %s", wal.Member, recovery.RestartEtcd)
@@ -48,7 +54,7 @@ func (s *settings) readEtcdDir(
 		ID: wal.Member, Learner: contents.Members[self].Learner, Cluster: fmt.Sprint(wal.Cluster, contents.Members),
 		Applied: contents.Applied, Commit: wal.Commit, Last: wal.Last, LastUpdate: wal.LastUpdate,
 	}
-	if wal.Term <= 1 && len(contents.Members) > 1 { // the first election leads to term 2
+	if neverLed && len(contents.Members) > 1 {
 		digest := keySpaceDigest{sha256.New()}
 		if err := db.Save(digest, progress); err != nil {
 			return o, err
