@@ -26,6 +26,8 @@ var etcdFlagsSteps = [][2]string{
 	{"install its current bundle or configuration file, and restart it", lengthenCluster},
 	{"start it with a configuration file that lists a node of that cluster", lengthenCluster},
 	{"empty directories and the current configuration file", "empty directories and --initial-cluster-state existing"},
+	{"Next: start them with empty directories",
+		"Next: start them. After a conversion they need their etcd directories, and otherwise empty ones"},
 	{"create it with arakoon cluster bootstrap", "restart all members with --initial-cluster-state new"},
 	{"set cluster_incarnation = * in its [global] section", startExisting},
 	{", or set learner = true in its section", ""},

@@ -29,6 +29,8 @@ const (
 	DisabledEtcdDir = "member.etcd"
 
 	conversionMarker = "CONVERSION"
+	markerText       = "This node is converting etcd's data. It removes this file itself.\n"
+	lockOutTemp      = EtcdDir + ".tmp"
 )
 
 // lockOutText is the content of the file that takes the place of EtcdDir.
@@ -58,7 +60,9 @@ func BeginConversion(home disk.Disk, offer Offer, restore RestoreOptions) (*Conv
 	}
 	found, err := stateFiles(restore.Files)
 	if len(found) > 0 {
-		return nil, BothKinds(found[0].Path)
+		// Either may be outdated, for example after an incomplete way back to etcd.
+		return nil, fmt.Errorf("the directory holds etcd's data in %s, and also %s from Arakoon. Next: to use etcd's data, "+
+			"move everything else to a safe place. To use Arakoon's data, move %[1]s away", EtcdDir, found[0].Path)
 	}
 	return c, err
 }
@@ -70,7 +74,7 @@ func Converting(home disk.Disk) (bool, error) { return exists(home, conversionMa
 // FinishConversion makes the node ignore etcd's files from now on. It must be called once the node belongs to a
 // cluster. Otherwise members whose own files are lost later would convert the outdated directories again.
 func FinishConversion(home disk.Disk) error {
-	return removeDurably(replica.File{Disk: home, Path: conversionMarker})
+	return removeDurably(replica.File{Disk: home, Path: lockOutTemp}, replica.File{Disk: home, Path: conversionMarker})
 }
 
 // Verdict is the result of Conversion.Step.
@@ -112,25 +116,20 @@ func (c *Conversion) Step(peers []Peer, now time.Time, random func([]byte)) (v V
 	return v, c.found(offers, now, random)
 }
 
-// BothKinds returns the error for a data directory that holds EtcdDir beside the named file of a node. Either of
-// them may be outdated, for example after an incomplete way back to etcd.
-func BothKinds(file string) error {
-	return fmt.Errorf("the directory holds etcd's data in %s, and also %s from Arakoon. Next: to use etcd's data, move "+
-		"everything else to a safe place. To use Arakoon's data, move %[1]s away", EtcdDir, file)
-}
-
 func (c *Conversion) disable() error {
 	if c.Offer.Disabled {
 		return nil
 	}
 	// The marker must be durable first. A node that found neither the marker nor EtcdDir would start empty.
-	if err := writeDurably(c.home, conversionMarker, ""); err != nil {
+	// So must the file that locks etcd out, because etcd would start empty too if a full disk prevented its creation.
+	err := errors.Join(writeDurably(c.home, conversionMarker, markerText), writeDurably(c.home, lockOutTemp, lockOutText))
+	if err != nil {
 		return err
 	}
 	if err := c.home.Rename(EtcdDir, DisabledEtcdDir); err != nil {
 		return err
 	}
-	if err := LockOutEtcd(c.home); err != nil {
+	if err := errors.Join(c.home.Rename(lockOutTemp, EtcdDir), c.home.SyncDir(".")); err != nil {
 		return err
 	}
 	c.Offer.Disabled = true

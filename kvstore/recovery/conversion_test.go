@@ -15,7 +15,6 @@ import (
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
-	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
 // This file simulates conversions from a seed. The production code runs on simulated disks, beside a model of etcd
@@ -24,9 +23,6 @@ import (
 
 // etcdFiles is the content of the file that stands for etcd's directory, because simdisk renames only files.
 const etcdFiles = "etcd"
-
-// smallCache is the size of the page caches in bytes. Allocating the default would take most of the time.
-const smallCache = 1 << 20
 
 // machine is one member. Its log and its store are on separate disks, as with --wal-dir.
 type machine struct {
@@ -165,7 +161,7 @@ func (s *conversionSim) startArakoon(m *machine) (err error) {
 			mvcc.Entry{Key: fmt.Sprintf("%04d", i), CreateRevision: i + 2, ModRevision: i + 2, Version: 1})
 	}
 	options := RestoreOptions{Backup: FromKeySpace(keys, 0), Files: m.files(), ClusterID: clusterID,
-		Store: kvstore.Options{Cache: tree.NewCache(smallCache)}}
+		Store: kvstore.Options{Cache: smallCache()}}
 	m.conversion, err = BeginConversion(m.home, offer, options)
 	m.process = converts
 	m.responses = map[string]Peer{}
@@ -230,7 +226,7 @@ func (s *conversionSim) serve(m *machine) error {
 	}
 	require.True(s.t, s.cluster.IsZero() || s.cluster == cluster, "there are two clusters")
 	s.cluster = cluster
-	options := kvstore.Options{Disk: afterPowerLoss(m.home), Path: storePath, Cache: tree.NewCache(smallCache)}
+	options := kvstore.Options{Disk: afterPowerLoss(m.home), Path: storePath, Cache: smallCache()}
 	store, err := kvstore.OpenReadOnly(options, false)
 	require.NoError(s.t, err)
 	defer store.Close()
@@ -286,7 +282,7 @@ func (s *conversionSim) run() {
 		case n < 35:
 			s.advance(m)
 		case n < 50:
-			// A restore has about 40 disk operations, and disabling a directory has 9.
+			// A restore has about 40 disk operations, and disabling a directory has 11.
 			[]*simdisk.Mem{m.home, m.log}[s.rng.IntN(2)].FailAfter(s.rng.IntN(1 + s.rng.IntN(30)))
 			s.advance(m)
 			m.home.FailAfter(-1)
@@ -361,9 +357,9 @@ func TestConversion_LosesNoUpdateAndFoundsOneClusterUnderFaults(t *testing.T) {
 
 func TestConversion_RefusesWithoutAChange(t *testing.T) {
 	level := Offer{Cluster: "c", Applied: 9, Commit: 9, Last: 9, LastUpdate: 9}
-	restored := func(digest string) func(*Peer) {
+	restored := func(neverLed bool) func(*Peer) {
 		return func(p *Peer) {
-			*p.Offer = Offer{Name: p.Name, Cluster: "c", Snapshot: digest, Applied: 3, Commit: 3, Last: 3, LastUpdate: 3}
+			*p.Offer = Offer{Name: p.Name, Cluster: "c", Restored: neverLed, Applied: 3, Commit: 3, Last: 3, LastUpdate: 3}
 		}
 	}
 	for _, c := range []struct {
@@ -377,8 +373,9 @@ func TestConversion_RefusesWithoutAChange(t *testing.T) {
 		{"a cluster runs at a URL in the flags", func(p *Peer) { *p = Peer{Name: "z", ClusterID: "x"} }, false, "z already runs"},
 		{"other members", func(p *Peer) { p.Offer.Cluster = "d" }, false, "lists other members"},
 		{"another member at the URL", func(p *Peer) { p.Offer.Name = "c" }, false, "lists other members"},
-		{"one member is restored", restored("1"), false, "same snapshot"},
-		{"the others are restored and have run", restored(""), true, "do not reach"},
+		{"one member is restored", restored(true), false, "same snapshot"},
+		{"the others are restored and have run", restored(false), true, "do not reach"},
+		{"other data at the same index", func(p *Peer) { p.Offer.Checksum++ }, false, "differ although"},
 		{"a majority has logged more", func(p *Peer) { p.Offer.LastUpdate = 10 }, true, "may have been acknowledged"},
 		{"one knows of a later commit", func(p *Peer) { p.Offer.LastUpdate, p.Offer.Commit = 10, 10 }, false, "may have been"},
 		{"accepted: a minority has logged more", func(p *Peer) { p.Offer.LastUpdate = 10 }, false, ""},
@@ -416,4 +413,28 @@ func TestConversion_RefusesEtcdDirectoryBesideTheFilesOfANode(t *testing.T) {
 	n := newCluster(t, "a")[0]
 	_, err := BeginConversion(n.store, Offer{Name: "a"}, RestoreOptions{Files: n.files()})
 	require.ErrorContains(t, err, "also node.db from Arakoon")
+}
+
+func TestClusterOfPeers_KeepsAnEmptyNodeAwayFromEtcdsData(t *testing.T) {
+	converting := Peer{Name: "b", Offer: &Offer{}}
+	_, err := ClusterOfPeers([]Peer{converting, {Name: "c"}})
+	require.ErrorContains(t, err, "b is converting")
+	_, err = ClusterOfPeers([]Peer{{Name: "b", EtcdServer: "3.5.0"}})
+	require.ErrorContains(t, err, "b runs etcd")
+	id, err := ClusterOfPeers([]Peer{converting, {Name: "c", ClusterID: "token"}})
+	require.NoError(t, err)
+	require.Equal(t, "token", id)
+}
+
+// A full disk must not leave a directory in which etcd finds no "member", and therefore starts empty.
+func TestConversion_OnAFullDiskKeepsEtcdsDirectoryOrLocksEtcdOut(t *testing.T) {
+	for free := int64(1); free < 4*disk.SectorSize; free += 37 {
+		m := &machine{home: simdisk.NewMem(0), log: simdisk.NewMem(0)}
+		require.NoError(t, writeDurably(m.home, EtcdDir, etcdFiles))
+		m.home.SetCapacity(m.home.Used() + free)
+		c, err := BeginConversion(m.home, Offer{Name: "a"}, RestoreOptions{Files: m.files()})
+		require.NoError(t, err)
+		err = c.disable()
+		require.Equal(t, err != nil, holdsEtcd(m.home, EtcdDir), "with %d free bytes: %v", free, err)
+	}
 }

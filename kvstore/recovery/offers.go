@@ -17,9 +17,11 @@ type Offer struct {
 	Learner bool
 	// Cluster is a text that identifies etcd's cluster and all of its members, as this directory records them.
 	Cluster string
-	// Snapshot identifies the keys and leases of a directory that has never had a leader, such as the output of
-	// "etcdutl snapshot restore". It is empty for any other directory.
-	Snapshot string
+	// Restored is true for a directory that has never had a leader, such as the output of "etcdutl snapshot restore".
+	Restored bool
+	// Revision and Checksum describe the keys and leases in the database.
+	Revision int64
+	Checksum uint32
 
 	Applied    uint64 // last index that the database contains
 	Commit     uint64 // an index that the member has known to be committed
@@ -28,6 +30,10 @@ type Offer struct {
 
 	// Disabled is true once etcd can no longer start on the directory, even after a power loss.
 	Disabled bool
+}
+
+func (o *Offer) sameData(other Offer) bool {
+	return o.Revision == other.Revision && o.Checksum == other.Checksum
 }
 
 // Peer is the response of the process at the peer URL of another member. At most one of EtcdServer, ClusterID and
@@ -46,9 +52,9 @@ type Peer struct {
 	Problem string `json:"-"`
 }
 
-// RefuseEtcdPeers returns an error if one of the peers runs etcd. Safety does not depend on it, because neither a
+// refuseEtcdPeers returns an error if one of the peers runs etcd. Safety does not depend on it, because neither a
 // conversion nor a bootstrap proceeds without all members. The error halts a rollout that replaces one member at a time.
-func RefuseEtcdPeers(peers []Peer) error {
+func refuseEtcdPeers(peers []Peer) error {
 	for _, p := range peers {
 		if p.EtcdServer != "" {
 			return fmt.Errorf("member %s runs etcd. Arakoon cannot replace members one at a time, because its peer "+
@@ -56,6 +62,20 @@ func RefuseEtcdPeers(peers []Peer) error {
 		}
 	}
 	return nil
+}
+
+// ClusterOfPeers returns the ID of the cluster in which the peers of an empty node run, or "" if there is none. It
+// returns an error if they hold etcd's data instead, beside which the node must not bootstrap an empty cluster.
+func ClusterOfPeers(peers []Peer) (clusterID string, err error) {
+	for _, p := range peers {
+		clusterID = cmp.Or(clusterID, p.ClusterID)
+	}
+	if i := slices.IndexFunc(peers, func(p Peer) bool { return p.Offer != nil }); i >= 0 && clusterID == "" {
+		return "", fmt.Errorf("member %s is converting etcd's data, but this directory is empty. Next: check that its disk "+
+			"is mounted. If the data is lost, go back to etcd as in docs/guides/etcd-binary.md, and replace this member",
+			peers[i].Name)
+	}
+	return clusterID, refuseEtcdPeers(peers)
 }
 
 // collectOffers returns the offers of all members sorted by name, or the members that have made none.
@@ -75,7 +95,7 @@ func collectOffers(own Offer, peers []Peer) (offers []Offer, missing []Peer, err
 			return nil, nil, fmt.Errorf("the directory of %s lists other members than this one, or belongs to another "+
 				"cluster. Next: if you have restored a snapshot, restore it on all members with the same --initial-cluster "+
 				"and token. Otherwise %s", p.Name, RestartEtcd)
-		case p.Offer.Snapshot != own.Snapshot:
+		case p.Offer.Restored != own.Restored || own.Restored && !p.Offer.sameData(own):
 			// A restore resets the index, so the highest index would not identify the newest data.
 			return nil, nil, fmt.Errorf("the directories of %s and %s were not restored from the same snapshot. "+
 				"Next: restore one snapshot on all members", own.Name, p.Name)
@@ -84,7 +104,7 @@ func collectOffers(own Offer, peers []Peer) (offers []Offer, missing []Peer, err
 		}
 	}
 	slices.SortFunc(offers, func(a, b Offer) int { return strings.Compare(a.Name, b.Name) })
-	return offers, missing, RefuseEtcdPeers(peers)
+	return offers, missing, refuseEtcdPeers(peers)
 }
 
 // RestartEtcd is the next step for directories that etcd has left incomplete or unequal.
@@ -102,6 +122,11 @@ func chooseFounder(offers []Offer) (string, error) {
 	var reaching, ahead int
 	var commitAhead bool
 	for _, o := range offers {
+		if o.Applied == best.Applied && !o.sameData(best) {
+			// etcd's database has no checksums, so damage on the founder would spread to all members unnoticed.
+			return "", fmt.Errorf("the databases of %s and %s differ although both end at index %d. Next: start etcd, "+
+				"find the damaged member with etcdctl endpoint hashkv --cluster, and replace it", best.Name, o.Name, o.Applied)
+		}
 		if o.Last >= best.Applied {
 			reaching++
 		}

@@ -3,6 +3,8 @@ package etcdsnapshot
 import (
 	"bytes"
 	"cmp"
+	"encoding/binary"
+	"hash/crc32"
 	"slices"
 	"unsafe"
 )
@@ -20,6 +22,7 @@ type record struct {
 	keySize   uint32
 	size      uint32 // of the message, or 0 for a deletion
 	valueSize uint32
+	checksum  uint32 // of the value, the create revision and the version
 }
 
 const recordBytes = int(unsafe.Sizeof(record{}))
@@ -125,6 +128,7 @@ func (s *Snapshot) fill(b *batch) (last, changes int64, err error) {
 			return err
 		}
 		r := record{revision: p.revision, lease: c.lease, offset: e.value.offset, valueSize: uint32(len(c.value))}
+		r.checksum = checksum(crc32.ChecksumIEEE(c.value), c.created, c.version)
 		if !p.tombstone {
 			r.size = uint32(e.value.size)
 		}
@@ -133,4 +137,14 @@ func (s *Snapshot) fill(b *batch) (last, changes int64, err error) {
 		return nil
 	})
 	return previous.revision, changes, err
+}
+
+// checksum continues a CRC-32 with some numbers.
+func checksum(crc uint32, numbers ...int64) uint32 {
+	var b [8]byte
+	for _, n := range numbers {
+		binary.BigEndian.PutUint64(b[:], uint64(n))
+		crc = crc32.Update(crc, crc32.IEEETable, b[:])
+	}
+	return crc
 }

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"slices"
 
@@ -74,6 +75,9 @@ type Contents struct {
 	Keys     int64 // number of keys that exist at Revision
 	Bytes    int64 // total size of these keys and their values
 	Leases   int64
+	// Checksum covers the keys, their values and revisions, and the leases. It does not depend on the history or on
+	// the layout of the file, so it is equal for all members that have applied the same updates.
+	Checksum uint32
 	// Orphans lists the keys that are attached to a lease which the snapshot lacks. Such keys never
 	// expire in etcd, so Save passes them on without a lease.
 	Orphans Names
@@ -262,6 +266,7 @@ func (s *Snapshot) eachLease(visit func(mvcc.Lease) error) error {
 func (s *Snapshot) readLeases() error {
 	return s.eachLease(func(l mvcc.Lease) error {
 		s.Leases++
+		s.Checksum = checksum(s.Checksum, l.ID, l.TTL)
 		if s.Leases > mvcc.MaxLeases {
 			return overLimit("it has more than %d leases", mvcc.MaxLeases)
 		}
@@ -277,6 +282,7 @@ func (s *Snapshot) countKeys() error {
 	last, changes, err := s.eachLiveKey(func(key []byte, r *record) error {
 		size := int64(len(key)) + int64(r.valueSize)
 		s.Keys++
+		s.Checksum = checksum(s.Checksum, int64(crc32.ChecksumIEEE(key)), int64(r.checksum), r.revision, r.lease)
 		s.Bytes += size
 		if put := size + putOverhead; put > mvcc.DefaultRequestBytes {
 			s.Oversized.add(key)

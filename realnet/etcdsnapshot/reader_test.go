@@ -148,7 +148,7 @@ func TestRead_SnapshotsOfEveryEtcdRelease(t *testing.T) {
 			require.NotEmpty(t, contents.Members[0].Name)
 			require.Greater(t, contents.Applied, uint64(13))
 			require.Equal(t, Contents{Revision: 13, Keys: 4, Bytes: 10023, Leases: 2, History: 7, AuthEnabled: true,
-				Members: contents.Members, Applied: contents.Applied,
+				Members: contents.Members, Applied: contents.Applied, Checksum: contents.Checksum,
 				Users: Names{2, []string{"app", "root"}}, Roles: Names{1, []string{"root"}}, Alarms: Names{1, []string{"NOSPACE"}}}, contents)
 		})
 	}

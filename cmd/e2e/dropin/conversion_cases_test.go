@@ -3,6 +3,7 @@
 package dropin
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"net"
@@ -230,6 +231,33 @@ func TestConversionKeepsTheIDsOfMembersAndALearner(t *testing.T) {
 	}
 	s.launchArakoon(s.members...)
 	callUntilSuccess(t, cluster.MemberPromote, &pb.MemberPromoteRequest{ID: added.Member.ID})
+}
+
+func TestRemainsOfEtcdNeverYieldAnEmptyStore(t *testing.T) {
+	s := stoppedSite(t, etcdcluster.Current, 1)
+	m := s.members[0]
+	kept := filepath.Join(m.dir, "member.etcd")
+	require.NoError(t, os.Rename(filepath.Join(m.dir, "member"), kept))
+	s.launchArakoon(m)
+	m.requireFailure("from before a conversion")
+
+	m.set("DATA_DIR="+t.TempDir(), "WAL_DIR="+filepath.Join(kept, "wal"))
+	s.launchArakoon(m)
+	m.requireFailure("holds etcd's log")
+}
+
+func TestConversionRefusesDatabasesThatDiffer(t *testing.T) {
+	s := newSite(t, etcdcluster.Current, 3, "http")
+	s.startEtcd()
+	s.members[0].etcdctl("put", "key", "intact value")
+	snapshot := s.saveSnapshot()
+	s.stop()
+	s.restore(snapshot, s.members) // so that all databases end at the same index
+	path := filepath.Join(s.members[0].dir, "member", "snap", "db")
+	db, err := os.ReadFile(path)
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(path, bytes.ReplaceAll(db, []byte("intact value"), []byte("broken value")), 0o600))
+	require.Contains(t, s.tryConversion(), "same snapshot")
 }
 
 // kubeadm grows a cluster in this way. Each member's flags list only the members that existed when it was added.

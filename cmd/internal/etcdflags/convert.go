@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -47,7 +48,7 @@ type conversion struct {
 	cfg      *config.Config
 	log      *slog.Logger
 	home     disk.Disk
-	disabled bool // etcd's directory has been renamed
+	disabled bool // a previous process has renamed etcd's directory
 
 	lastReport string
 	reportedAt time.Time
@@ -58,7 +59,9 @@ func (c *conversion) run(ctx context.Context) error {
 	s := c.settings
 	path := filepath.Join(s.dataDir(), recovery.DisabledEtcdDir)
 	if _, err := os.Lstat(path); err == nil && !c.disabled {
-		return recovery.BothKinds(recovery.DisabledEtcdDir)
+		return errors.New("the directory holds both member and member.etcd, which an earlier conversion has kept. " +
+			"Next: find out which holds your data with etcdutl snapshot status DIRECTORY/snap/db, name it member, and move " +
+			"everything else to a safe place. To keep data that Arakoon has written instead, move both away")
 	}
 	if !c.disabled {
 		path = filepath.Join(s.dataDir(), recovery.EtcdDir)
@@ -133,7 +136,7 @@ func (c *conversion) exchange(ctx context.Context, state *recovery.Conversion, r
 		}
 		verdict, err := state.Step(peers, time.Now(), func(b []byte) { _, _ = rand.Read(b) })
 		published.Store(new(state.Offer))
-		c.disabled = state.Offer.Disabled
+
 		switch {
 		case err != nil:
 			if verdict.Refused {
@@ -158,7 +161,8 @@ func describeWait(v recovery.Verdict) string {
 	for _, p := range v.Missing {
 		names = append(names, fmt.Sprintf("%s (%s)", p.Name, cmp.Or(p.Problem, "it runs without etcd's data")))
 	}
-	return "waiting until all members run Arakoon on their etcd directories. Missing: " + strings.Join(names, ", ")
+	return "waiting until all members run Arakoon on their etcd directories. Missing: " + strings.Join(names, ", ") +
+		". If a member is lost, see docs/guides/etcd-binary.md"
 }
 
 // report logs the state of the conversion if it has changed, and from time to time. It also keeps systemd from

@@ -2,18 +2,16 @@ package etcdflags
 
 import (
 	"cmp"
-	"crypto/sha256"
 	"errors"
 	"fmt"
-	"hash"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/cmd/internal/backupcmd"
-	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/kvstore/recovery"
+	"github.com/openvstorage/arakoon-go/realnet/address"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/etcdsnapshot"
 )
@@ -53,13 +51,7 @@ func (s *settings) readEtcdDir(
 	o = recovery.Offer{
 		ID: wal.Member, Learner: contents.Members[self].Learner, Cluster: fmt.Sprint(wal.Cluster, contents.Members),
 		Applied: contents.Applied, Commit: wal.Commit, Last: wal.Last, LastUpdate: wal.LastUpdate,
-	}
-	if neverLed && len(contents.Members) > 1 {
-		digest := keySpaceDigest{sha256.New()}
-		if err := db.Save(digest, progress); err != nil {
-			return o, err
-		}
-		o.Snapshot = fmt.Sprintf("%x", digest.Sum(nil))
+		Restored: neverLed, Revision: contents.Revision, Checksum: contents.Checksum,
 	}
 	s.useMembers(cfg, contents.Members, self)
 	return o, s.err
@@ -75,11 +67,11 @@ func (s *settings) useMembers(cfg *config.Config, members []etcdsnapshot.Member,
 	if len(members) == 1 {
 		return // "etcdutl snapshot restore" records a default name and URL unless it is given others
 	}
-	names := map[string]bool{"": true}
+	names := map[string]bool{}
 	for i, m := range members {
-		if names[m.Name] {
-			s.err = cmp.Or(s.err, fmt.Errorf("etcd's member %x has never started, or has the name of another member. "+
-				"Next: start etcd, and remove that member or start it with a --name of its own", m.ID))
+		if names[m.Name] || !address.ValidNodeName(m.Name) {
+			s.err = cmp.Or(s.err, fmt.Errorf("etcd's member %x has never started, or its name %q is not valid and unique. "+
+				"Next: start etcd, and remove that member or restart it with another --name. %s", m.ID, m.Name, nameRule))
 		}
 		names[m.Name] = true
 		n := config.Node{Name: m.Name, Learner: m.Learner}
@@ -103,21 +95,4 @@ func (s *settings) useMembers(cfg *config.Config, members []etcdsnapshot.Member,
 
 func sameElements(a, b []string) bool {
 	return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
-}
-
-// keySpaceDigest is an mvcc.Saver that hashes a key space.
-type keySpaceDigest struct{ hash.Hash }
-
-func (d keySpaceDigest) Revision(revision int64) error { return d.add(revision) }
-
-func (d keySpaceDigest) Lease(l mvcc.Lease) error { return d.add(l.ID, l.TTL) }
-
-func (d keySpaceDigest) Entry(e mvcc.Entry) error {
-	_, _ = d.Write(e.Value) // a hash never fails
-	return d.add(e.Key, len(e.Key), len(e.Value), e.CreateRevision, e.ModRevision, e.Version, e.Lease)
-}
-
-func (d keySpaceDigest) add(fields ...any) error {
-	_, err := fmt.Fprintln(d, fields...)
-	return err
 }

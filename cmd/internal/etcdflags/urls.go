@@ -158,6 +158,8 @@ func (s *settings) translateMembers(cfg *config.Config, hasLog bool) {
 	s.completeMembers(cfg)
 }
 
+const nameRule = `Use letters, digits, dots and the characters - _ :, but not the name "global"`
+
 // completeMembers validates the members, and sets their ports for the arakoon command.
 func (s *settings) completeMembers(cfg *config.Config) {
 	const cluster = "initial-cluster"
@@ -172,7 +174,7 @@ func (s *settings) completeMembers(cfg *config.Config) {
 		n.ClientPort = self.EtcdPort
 		n.AdminPort = self.EtcdPort
 		if !address.ValidNodeName(n.Name) {
-			s.fail("name", "%q is not a valid name. Use letters, digits and the characters - _ : .", n.Name)
+			s.fail("name", "%q is not a valid name. %s", n.Name, nameRule)
 		}
 		if len(cfg.Nodes) > 1 && (n.MessagingPort == 0 || slices.ContainsFunc(n.IPs, address.Wildcard)) {
 			s.fail(cluster, "the peer URL of %s has a wildcard or port 0. Use an address that peers can dial", n.Name)
