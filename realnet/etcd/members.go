@@ -157,6 +157,9 @@ func (s *Server) completeMemberRequest(ctx context.Context, request *core.Member
 // memberPollInterval is the time between two repetitions of a membership request.
 const memberPollInterval = 20 * time.Millisecond
 
+// maxReportWait limits the delay of a refusal, which must reach etcdctl within its timeout of five seconds.
+const maxReportWait = 3 * time.Second
+
 // repeatMemberRequest repeats a request until it has ended, or the time of the call is up.
 func (s *Server) repeatMemberRequest(ctx context.Context, request core.MemberRequest) error {
 	if _, limited := ctx.Deadline(); !limited {
@@ -165,13 +168,18 @@ func (s *Server) repeatMemberRequest(ctx context.Context, request core.MemberReq
 		defer cancel()
 	}
 	request.Call = randomID()
+	// A learner reports its progress five times per lease period, so it can be ready before the master knows that.
+	// Scripts promote a learner as soon as it is ready, which etcd permits.
+	reported := time.Now().Add(min(s.cfg.LeasePeriod, maxReportWait))
 	for {
 		err := s.node.Await(ctx, func(done func(error)) { s.node.ChangeMembers(request, done) })
-		if refused, ok := errors.AsType[*replica.Refused](err); ok {
-			return memberError(refused)
-		}
-		if err == nil {
+		switch refused, isRefused := errors.AsType[*replica.Refused](err); {
+		case err == nil:
 			return nil
+		case isRefused && refused.Obstacle.Kind == core.ObstacleCatchingUp && time.Now().Before(reported):
+			request.Call = randomID() // a call that has ended keeps its outcome
+		case isRefused:
+			return memberError(refused)
 		}
 		// Any other error is temporary or ends the call, and an earlier repetition may still take effect.
 		select {
