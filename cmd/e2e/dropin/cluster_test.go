@@ -203,7 +203,7 @@ func TestPeersThatRunEtcdAreRefusedAndASnapshotMovesTheData(t *testing.T) {
 	m.process.Kill()
 	m.binary = ours
 	m.requireRefusal("runs etcd")
-	require.NoError(t, os.RemoveAll(m.dir))
+	require.NoError(t, os.RemoveAll(filepath.Join(m.dir, "member")))
 	m.requireRefusal("runs etcd")
 
 	snapshot := filepath.Join(harness.Dir(t), "etcd.db")
