@@ -77,7 +77,7 @@ type NodeSettings struct {
 	HeadThrottling float64
 	Reporting      time.Duration // may be Off, although no file can specify that
 	EtcdProgress   time.Duration
-	EtcdFlags      bool // the node was started with etcd's flags. It affects only advice, and no file can specify it.
+	EtcdFlags      bool // the node was started with etcd's flags. No file can specify it.
 	// MaxLearners limits the learners that etcd's MemberAdd creates through this node, unless it is 0. No file can
 	// specify it.
 	MaxLearners uint8

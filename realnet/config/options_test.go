@@ -51,7 +51,7 @@ func TestEachFieldBelongsToOneOption(t *testing.T) {
 		&c.LeasePeriod: "lease_period", &c.Rule: "quorum_rule", &c.Master: "master", &c.Preferred: "preferred_masters",
 		&c.MaxValueBytes: "__tainted_max_value_size", &c.BackupDestination: "backup_destination",
 		&c.EtcdLimits: "its own fields", &n.NoCompression: "log_compression",
-		&n.EtcdFlags: "only the flags of etcd set it",
+		&n.EtcdFlags: "only the flags of etcd set it", &n.MaxLearners: "only the flags of etcd set it",
 	}
 	for _, o := range optionsOf(&c, &n) {
 		if other, taken := keys[o.field]; taken && o.field != nil {

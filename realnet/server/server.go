@@ -99,7 +99,8 @@ func RefuseEtcdDir(dir string) error {
 		path := filepath.Join(dir, "member", name)
 		if _, err := os.Stat(path); err == nil {
 			return fmt.Errorf("%s is a data directory of etcd (it contains %s). Next: to convert it, start all members "+
-				"with etcd's flags as in docs/guides/etcd-binary.md. Otherwise give the node a directory of its own", dir, path)
+				"with etcd's flags as in docs/guides/etcd-binary.md. Otherwise give the node a directory of its own, and "+
+				"move the data with a snapshot: see docs/guides/migrating-from-etcd.md", dir, path)
 		}
 	}
 	return nil

@@ -68,7 +68,7 @@ var messageTypes = []core.Message{
 	&core.ReadIndexReply{}, &core.Query{}, &core.QueryReply{}, &core.Removal{}, &core.Compare{},
 	&core.CompareReply{}, &core.Obsolete{}, &core.Loss{}, &core.SpaceReport{}, &core.DiscardRequest{},
 	&core.IntactQuery{}, &core.IntactReply{}, &core.DiscardPermit{}, &core.LogHold{}, &core.LogRead{},
-	&core.LogReadReply{}, &core.Confirm{}, &core.Confirmed{},
+	&core.LogReadReply{}, &core.Confirm{}, &core.Confirmed{}, &core.MemberCall{}, &core.MemberReply{},
 }
 
 // forger generates messages. It prefers values that are close to the recipient's state, because uniformly
