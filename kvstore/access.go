@@ -44,7 +44,7 @@ func (v *View) checkAccess(user string, check func(mvccAccess) error) error {
 	if v.mvcc == nil {
 		return ErrRevisionsOff
 	}
-	if v.policy.Open() {
+	if v.policy == nil {
 		return nil
 	}
 	r := v.MVCC()
@@ -54,8 +54,8 @@ func (v *View) checkAccess(user string, check func(mvccAccess) error) error {
 	return command.Errorf(command.CodeUnknownFailure, "this node cannot read its store: %v", r.Err())
 }
 
-// mvccAccess authorizes one user's requests to the MVCC store. Roles on key prefixes apply in the
-// same way as in the native key space. After a check, the caller must inspect the reader's error.
+// mvccAccess authorizes one user's requests to the MVCC store. After a check, the caller must inspect the reader's
+// error.
 type mvccAccess struct {
 	policy *auth.Policy
 	user   string
@@ -104,14 +104,7 @@ func (a mvccAccess) checkHasRole() error {
 
 func (a mvccAccess) checkSpans(role command.Role, spans []mvcc.Span) (err error) {
 	for i := 0; i < len(spans) && err == nil; i++ {
-		switch s := spans[i]; s.End {
-		case "":
-			err = a.policy.Require(a.user, command.Grant{Role: role, Prefix: s.Key})
-		case mvcc.NoEnd:
-			err = a.policy.RequireRange(a.user, role, command.Including(s.Key), command.Open())
-		default:
-			err = a.policy.RequireRange(a.user, role, command.Including(s.Key), command.Excluding(s.End))
-		}
+		err = a.policy.RequireEtcd(a.user, role, spans[i].Key, spans[i].End)
 	}
 	return err
 }
@@ -146,11 +139,17 @@ func (a mvccAccess) checkUse(l mvcc.Lease) error {
 	}
 }
 
+// checkRevoke checks that the user may revoke l, which deletes its keys. etcd has no owners of leases, so a user with
+// only etcd's roles needs write access to all keys even as the owner.
 func (a mvccAccess) checkRevoke(l mvcc.Lease) error {
-	if l.Owner == "" {
+	switch {
+	case l.Owner == "":
 		return a.checkAllKeys(command.RoleWrite, l.ID)
+	case a.policy.HasPredefinedRole(a.user):
+		return a.checkUse(l)
+	default:
+		return cmp.Or(a.checkUse(l), a.checkAllKeys(command.RoleWrite, l.ID))
 	}
-	return a.checkUse(l)
 }
 
 func (a mvccAccess) checkAllKeys(role command.Role, id int64) error {

@@ -7,7 +7,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
-// ownerFor returns the owner of the leases that caller is granted, or "" if there are no users.
+// ownerFor returns the owner of the leases that caller is granted, or "" if access control is off.
 func (s *Store) ownerFor(caller string) string {
 	if s.Policy().Open() {
 		return ""

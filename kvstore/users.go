@@ -11,14 +11,14 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// Policy returns the users and their roles as of the last applied update, or nil if there are no
-// users. It is safe to call from any goroutine.
+// Policy returns the users and their roles as of the last applied update, or nil if there have never been
+// any. It is safe to call from any goroutine.
 //
 // A store that is lagging, or empty after a Reset, returns an outdated policy. That policy may
 // allow unrestricted access even though the cluster now has users.
 func (s *Store) Policy() *auth.Policy { return s.policy.Load() }
 
-// Policy returns the users and their roles as of the view's instance, or nil if there are no users.
+// Policy returns the users and their roles as of the view's instance, or nil like Store.Policy.
 // Query, QueryWithin and QueryInMemory enforce the policy. The methods that read keys directly do
 // not.
 func (v *View) Policy() *auth.Policy { return v.policy }
@@ -40,7 +40,7 @@ func PolicyAfter(policy *auth.Policy, t core.Transition) *auth.Policy {
 }
 
 // PolicyFingerprint returns a hash of the view's policy that is the same on all nodes, or 0 if
-// there are no users. See lessor.Query.
+// the policy is nil. See lessor.Query.
 func (v *View) PolicyFingerprint() uint64 { return v.fingerprints.of(v.policy) }
 
 // fingerprintCache remembers the fingerprint of the most recently used policy. It is safe for
@@ -53,7 +53,7 @@ type fingerprint struct {
 }
 
 func (c *fingerprintCache) of(policy *auth.Policy) uint64 {
-	if policy.Open() {
+	if policy == nil {
 		return 0
 	}
 	f := c.last.Load()

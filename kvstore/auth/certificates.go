@@ -1,15 +1,17 @@
 package auth
 
 import (
+	"cmp"
+	"math"
 	"slices"
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// A pin restricts the certificates that are accepted for one name. It lists the keys that remain valid
-// instead of the revoked ones, because nobody knows all certificates that a CA has ever issued. It
-// outlives its user, so that adding the name again revives no certificate.
+// A pin restricts the certificates that are accepted for one name. It lists the keys that remain valid, because nobody
+// knows all certificates that a CA has ever issued. It outlives its user, so that adding the name again revives no
+// certificate.
 type pin struct {
 	name string
 	keys command.Fingerprints // empty after the user was removed
@@ -17,13 +19,18 @@ type pin struct {
 	// applies only to their certificates. Otherwise replacing the CA, or restoring a backup into a
 	// cluster with another CA, would lock out every user with a pin, including the last admin.
 	authorities command.Fingerprints
+	// time is the time of the revocation in Unix seconds, or 0. If it is set, a later certificate is accepted too, so
+	// that a CA can renew certificates without anybody's help. Such a CA may also sign a stolen key again, so
+	// revoked lists the keys that are known to have been in use before.
+	time    int64
+	revoked command.Fingerprints // empty if time is 0
 }
 
 func byName(p pin, name string) int { return strings.Compare(p.name, name) }
 
 // pinOf returns the pin of a name, or the zero pin if it has none.
 func (p *Policy) pinOf(name string) pin {
-	if p.Open() {
+	if p == nil {
 		return pin{}
 	}
 	if i, found := slices.BinarySearchFunc(p.pins, name, byName); found {
@@ -35,7 +42,22 @@ func (p *Policy) pinOf(name string) pin {
 // Revokes reports whether c, which a trusted CA has issued for the given name, must be refused.
 func (p *Policy) Revokes(name string, c command.Certificate) bool {
 	pinned := p.pinOf(name)
-	return pinned.authorities.Overlaps(c.Issuers) && !pinned.keys.Overlaps(c.Key)
+	renewed := pinned.time != 0 && c.Issued > pinned.time && !pinned.revoked.Overlaps(c.Key)
+	return pinned.authorities.Overlaps(c.Issuers) && !pinned.keys.Overlaps(c.Key) && !renewed
+}
+
+// LacksRevokedKey reports whether p refuses c, but would accept a new certificate for the same key. The node that has
+// seen c must then propose a command.RevokeKey.
+func (p *Policy) LacksRevokedKey(name string, c command.Certificate) bool {
+	return p.Revokes(name, c) && !p.Revokes(name, command.Certificate{Key: c.Key, Issuers: c.Issuers, Issued: math.MaxInt64})
+}
+
+// revokeKey implements command.RevokeKey in a clone. It has no effect if the revocation has been ended meanwhile.
+func (p *Policy) revokeKey(name string, key command.Fingerprints) {
+	if pinned := p.pinOf(name); pinned.time != 0 {
+		pinned.revoked = pinned.revoked.Union(key)
+		p.setPin(pinned)
+	}
 }
 
 // Unpinned returns a copy of p that accepts all certificates of the named user, or nil if p has no such
@@ -44,12 +66,14 @@ func (p *Policy) Unpinned(name string) *Policy {
 	if p.certificateStatus(name) != command.PinnedCertificates {
 		return nil
 	}
-	return p.withPin(pin{name: name})
+	next := p.clone()
+	next.setPin(pin{name: name})
+	return next.seal()
 }
 
-// SamePins reports whether both policies have users and revoke the same certificates.
+// SamePins reports whether neither policy is nil, and both revoke the same certificates.
 func (p *Policy) SamePins(other *Policy) bool {
-	return !p.Open() && !other.Open() && slices.Equal(p.pins, other.pins)
+	return p != nil && other != nil && slices.Equal(p.pins, other.pins)
 }
 
 func (p *Policy) certificateStatus(name string) command.CertificateStatus {
@@ -63,34 +87,42 @@ func (p *Policy) certificateStatus(name string) command.CertificateStatus {
 	}
 }
 
-// withPin returns a copy of p in which next replaces the pin of its name. If next has no authorities,
-// the name is left without a pin.
-func (p *Policy) withPin(next pin) *Policy {
-	pins := slices.Clone(p.pins)
-	i, found := slices.BinarySearchFunc(pins, next.name, byName)
+// setPin replaces the pin of a name in a clone. If next has no authorities, the name is left without a pin.
+func (p *Policy) setPin(next pin) {
+	i, found := slices.BinarySearchFunc(p.pins, next.name, byName)
 	if found {
-		pins = slices.Delete(pins, i, i+1)
+		p.pins = slices.Delete(p.pins, i, i+1)
 	}
 	if next.authorities != "" {
-		pins = slices.Insert(pins, i, next)
+		p.pins = slices.Insert(p.pins, i, next)
 	}
-	return &Policy{users: p.users, pins: pins}
 }
 
-// withCertificates returns the policy after c, on a node that trusts the given CAs.
-func (p *Policy) withCertificates(c command.SetCertificates, authorities command.Fingerprints) (*Policy, error) {
-	u := p.find(c.User)
-	switch {
-	case c.Keys == "" && (u != nil || p.pinOf(c.User) != pin{}):
-		return p.withPin(pin{name: c.User}), nil
-	case u == nil:
-		return nil, unknownUser(c.User)
-	case authorities == "" || c.User == command.Anonymous:
-		return nil, badInput("%s does not authenticate with a certificate: this needs TLS and a named user", c.User)
-	default:
-		next := p.with(c.User, newUser(c.User, credentials{}, u.grants))
-		return next.withPin(pin{name: c.User, keys: c.Keys, authorities: authorities}), nil
+// revokeCertificates revokes the certificates of a name in a clone, except for those with the given keys.
+func (p *Policy) revokeCertificates(name string, keys command.Fingerprints, c command.Authenticated) {
+	old := p.pinOf(name)
+	next := pin{name: name, keys: keys, authorities: cmp.Or(c.Authorities, old.authorities)}
+	if c.Time != 0 {
+		next.time = max(c.Time, old.time) // a slow clock must not revive a certificate
+		next.revoked = old.revoked.Union(old.keys)
 	}
+	p.setPin(next)
+}
+
+// setCertificates makes the change set, which c wraps, in a clone.
+func (p *Policy) setCertificates(set command.SetCertificates, c command.Authenticated) error {
+	switch u := p.find(set.User); {
+	case set.Keys == "" && (u != nil || p.pinOf(set.User) != pin{}):
+		p.setPin(pin{name: set.User})
+	case u == nil:
+		return unknownUser(set.User)
+	case c.Authorities == "" || set.User == command.Anonymous:
+		return badInput("%s does not authenticate with a certificate: this needs TLS and a named user", set.User)
+	default:
+		p.setUser(user{name: u.name, origin: u.origin, grants: u.grants, roles: u.roles})
+		p.revokeCertificates(u.name, set.Keys, c)
+	}
+	return nil
 }
 
 // checkCredential returns an error if the credential with which caller sent c has been withdrawn.
@@ -109,20 +141,20 @@ func (p *Policy) checkCredential(caller string, c command.Authenticated) error {
 // who can connect. The only kind of credential that is known to work is the caller's own.
 func (p *Policy) checkLockout(next *Policy, caller string, c command.Authenticated) error {
 	kind := "certificate"
+	canConnect := func(u *user) bool { return u.name == caller || next.certificateStatus(u.name) != command.NoCertificate }
 	if len(c.TokenHash) > 0 {
 		kind = "token"
+		canConnect = func(u *user) bool { return u.tokenHash != "" }
+	} else if c.Certificate.Key == "" {
+		kind = "password"
+		canConnect = func(u *user) bool { return u.passwordHash != "" }
 	}
-	canAdminister := func(u *user) bool {
-		if len(c.TokenHash) > 0 {
-			return u.isClusterAdmin() && u.tokenHash != ""
-		}
-		return u.isClusterAdmin() && (u.name == caller || next.certificateStatus(u.name) != command.NoCertificate)
-	}
+	canAdminister := func(u *user) bool { return u.isClusterAdmin() && canConnect(u) }
 	switch {
 	case next.Revokes(caller, c.Certificate):
 		return badInput("%s cannot revoke the certificate with which it is connected: let another admin do it, "+
 			"or first pin the old and the new certificate and connect with the new one", caller)
-	case p.find(caller).isClusterAdmin() && !slices.ContainsFunc(next.users, canAdminister):
+	case !p.Open() && p.find(caller).isClusterAdmin() && !slices.ContainsFunc(next.users, canAdminister):
 		return badInput("%s is the last admin with a %s: first give another admin a %[2]s", c.Subject(), kind)
 	default:
 		return nil

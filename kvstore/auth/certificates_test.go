@@ -90,3 +90,34 @@ func TestApply_AdminsOfPrefixesCannotFillThePolicy(t *testing.T) {
 	}
 	require.Equal(t, []int{14, 14, 14, 0, 0}, granted)
 }
+
+func TestTimedRevocation_AcceptsLaterCertificatesForNewKeys(t *testing.T) {
+	at := func(time int64, c command.UserChange) command.UserChange {
+		wrapped := withKey("root", c).(command.Authenticated)
+		wrapped.Time = time
+		return wrapped
+	}
+	issued := func(key string, time int64) command.Certificate {
+		c := certificate(key)
+		c.Issued = time
+		return c
+	}
+	p := after(t, withAlice(t), at(100, pinKey("alice", "first")), at(200, pinKey("alice", "second")))
+	require.False(t, p.Revokes("alice", issued("second", 150)))
+	require.False(t, p.Revokes("alice", issued("renewed", 201)))
+	require.True(t, p.Revokes("alice", issued("stolen", 200)))
+	require.True(t, p.Revokes("alice", issued("first", 300)), "a key that was pinned before is known")
+
+	require.True(t, p.LacksRevokedKey("alice", issued("stolen", 200)))
+	p = after(t, p, command.AuthCall{Op: command.RevokeKey, User: "alice", Hash: []byte(fingerprint("stolen"))})
+	require.False(t, p.LacksRevokedKey("alice", issued("stolen", 200)))
+	p = after(t, p, at(150, command.RemoveUser{Name: "alice"}), at(150, command.AddUser{Name: "alice"}))
+	for _, c := range []command.Certificate{issued("stolen", 300), issued("second", 300), issued("other", 200)} {
+		require.True(t, p.Revokes("alice", c))
+	}
+	require.False(t, p.Revokes("alice", issued("renewed", 300)))
+
+	decoded, err := Decode(p.Encode())
+	require.NoError(t, err)
+	require.Equal(t, p, decoded)
+}

@@ -10,11 +10,15 @@ import (
 )
 
 // Apply returns the policy that results when caller makes the given change. If the change fails, it
-// returns p and a *command.Error with CodeDenied, CodeNotFound or CodeBadInput.
+// returns p and a *command.Error with CodeDenied, CodeNotFound or CodeBadInput. For a command.AuthCall, that is one of
+// this package's errors if etcd would fail too.
 //
 // A command.Authenticated is subject to further rules: the caller's credential must still be valid, an
 // admin must remain able to connect, and the admin of a prefix gets only a share of the policy.
 func (p *Policy) Apply(caller string, change command.UserChange) (*Policy, error) {
+	if call, isCall := change.(command.AuthCall); isCall {
+		return p.applyCall(caller, call)
+	}
 	c, authenticated := change.(command.Authenticated)
 	if !authenticated {
 		c.UserChange = change
@@ -22,13 +26,15 @@ func (p *Policy) Apply(caller string, change command.UserChange) (*Policy, error
 	if err := cmp.Or(p.checkCredential(caller, c), p.CheckUpdate(caller, change)); err != nil {
 		return p, err
 	}
-	next, err := p.changed(caller, c)
-	if err != nil {
+	next := p.clone()
+	next.off = next.off && p.Len() > 0 // the first user turns access control on
+	if err := next.change(caller, c); err != nil {
 		return p, err
 	}
-	if !slices.ContainsFunc(next.users, (*user).isClusterAdmin) {
+	if next.seal().lacksAdmin() {
 		return p, badInput("%s is the last admin on all keys: grant that role to another user first", change.Subject())
 	}
+	var err error
 	if authenticated {
 		err = p.checkLockout(next, caller, c)
 	}
@@ -41,31 +47,94 @@ func (p *Policy) Apply(caller string, change command.UserChange) (*Policy, error
 	return next, nil
 }
 
-// changed returns the policy after c, without checking it as a whole.
-func (p *Policy) changed(caller string, c command.Authenticated) (*Policy, error) {
-	if set, ok := c.UserChange.(command.SetCertificates); ok {
-		return p.withCertificates(set, c.Authorities)
+// lacksAdmin reports whether p is enforced, but nobody could manage the users or turn access control off.
+func (p *Policy) lacksAdmin() bool {
+	return !p.off && !slices.ContainsFunc(p.users, (*user).isClusterAdmin)
+}
+
+// WithAdmin returns a copy of p that is enforced, and in which the named user is an admin on all keys. It returns a
+// *command.Error with CodeBadInput if a user with that name exists and is no such admin, because its password would
+// then give access to everything.
+func (p *Policy) WithAdmin(name string) (*Policy, error) {
+	next := p.clone()
+	next.off = false
+	switch u := p.find(name); {
+	case u == nil:
+		next.setUser(user{name: name, grants: []command.Grant{clusterAdmin}})
+	case !u.isClusterAdmin():
+		return nil, badInput("the user %s exists and is not an admin on all keys: choose another name", name)
 	}
-	u, err := p.changedUser(caller, c.UserChange)
-	if err != nil {
+	if err := cmp.Or(command.CheckUserName(name), checkGrant(name, clusterAdmin), next.seal().checkSize()); err != nil {
 		return nil, err
-	}
-	name := c.Subject()
-	next := p.with(name, u)
-	if u == nil && name != command.Anonymous {
-		next = next.withPin(pin{name: name, authorities: cmp.Or(c.Authorities, p.pinOf(name).authorities)})
 	}
 	return next, nil
 }
 
+// clusterAdmin is the admin role on all keys.
+var clusterAdmin = command.Grant{Role: command.RoleAdmin}
+
+// change makes the change c in a clone, without checking the policy as a whole.
+func (p *Policy) change(caller string, c command.Authenticated) error {
+	switch change := c.UserChange.(type) {
+	case command.SetCertificates:
+		return p.setCertificates(change, c)
+	case command.AddFirstUser:
+		return p.addFirstUser(change)
+	case command.AddUser:
+		return p.addUser(caller, change.Name)
+	default:
+	}
+	name := c.Subject()
+	if !p.HasUser(name) {
+		return unknownUser(name)
+	}
+	u := *p.find(name)
+	var err error
+	switch change := c.UserChange.(type) {
+	case command.RemoveUser:
+		p.removeUser(name)
+		if name != command.Anonymous {
+			p.revokeCertificates(name, "", c)
+		}
+		return nil
+	case command.RevokeLeases: // leases are not part of the policy
+	case command.GrantRole:
+		err = u.grant(change.Grant)
+	case command.RevokeRole:
+		err = u.revoke(change.Grant)
+	case command.SetToken:
+		err = p.setToken(&u, string(change.Hash))
+	case command.SetPassword:
+		u.credentials = credentials{tokenHash: u.tokenHash, passwordHash: string(change.Hash)}
+		u.origin = min(u.origin, addedThroughEtcd) // etcd's API must be able to replace this password
+		err = checkPassword(name, u.passwordHash)
+	default:
+		panic(fmt.Sprintf("auth: unknown change %T", change))
+	}
+	p.setUser(u)
+	return err
+}
+
 func (p *Policy) checkSize() error {
-	if p.Size() <= MaxBytes {
+	var largest user
+	permissions := 0
+	for _, u := range p.users {
+		permissions += u.permissions
+		if p.size > MaxBytes && u.size() > largest.size() {
+			largest = *u
+		}
+	}
+	switch {
+	case p.size > MaxBytes:
+		return badInput("users, roles and tokens would take %d bytes, but at most %d are allowed: remove some first. "+
+			"The largest user, %s, takes %d bytes, there are %d roles, and %d names have revoked certificates",
+			p.size, MaxBytes, displayName(largest.name), largest.size(), len(p.roles), len(p.pins))
+	case permissions > MaxPermissions:
+		return badInput("all users together would have %d permissions, but at most %d are allowed: "+
+			"replace permissions on single keys by ranges, or give the role to fewer users", permissions, MaxPermissions)
+	default:
 		return nil
 	}
-	largest := slices.MaxFunc(p.users, func(a, b *user) int { return a.size() - b.size() })
-	return badInput("users, roles and tokens would take %d bytes, but at most %d are allowed: remove some first. "+
-		"The largest user, %s, takes %d bytes, and %d names have revoked certificates",
-		p.Size(), MaxBytes, largest.name, largest.size(), len(p.pins))
 }
 
 func unknownUser(name string) error {
@@ -76,102 +145,45 @@ func badInput(format string, args ...any) error {
 	return command.Errorf(command.CodeBadInput, format, args...)
 }
 
-// with returns a copy of p in which the named user is set to u, or removed if u is nil.
-func (p *Policy) with(name string, u *user) *Policy {
-	users := slices.Clone(p.all())
-	i, found := p.search(name)
-	if found {
-		users = slices.Delete(users, i, i+1)
-	}
-	if u != nil {
-		users = slices.Insert(users, i, u)
-	}
-	if p.Open() {
-		return &Policy{users: users}
-	}
-	return &Policy{users: users, pins: p.pins}
-}
-
-// changedUser returns the affected user as it will be after the change, or nil if the change
-// removes the user.
-func (p *Policy) changedUser(caller string, change command.UserChange) (*user, error) {
-	if first, ok := change.(command.AddFirstUser); ok {
-		return p.firstUser(first)
-	}
-	u := p.find(change.Subject())
-	if _, adds := change.(command.AddUser); u == nil && !adds {
-		return nil, unknownUser(change.Subject())
-	}
-	switch change := change.(type) {
-	case command.AddUser:
-		if u != nil {
-			return u, nil
-		}
-		return p.addedUser(caller, change.Name)
-	case command.RemoveUser:
-		return nil, nil
-	case command.RevokeLeases:
-		return u, nil // leases are not part of the policy
-	case command.GrantRole:
-		return u.withGrant(change.Grant)
-	case command.RevokeRole:
-		return u.withoutGrant(change.Grant)
-	case command.SetToken:
-		return p.withToken(u, string(change.Hash))
-	case command.SetPassword:
-		return u.withPassword(string(change.Hash))
-	default:
-		panic(fmt.Sprintf("auth: unknown change %T", change))
-	}
-}
-
-func (p *Policy) addedUser(caller, name string) (*user, error) {
+func (p *Policy) addUser(caller, name string) error {
 	switch err := command.CheckUserName(name); {
-	case err != nil:
-		return nil, err
-	case !p.Open():
-		return newUser(name, credentials{}, nil), nil
+	case err != nil || p.HasUser(name):
+		return err
+	case p.Len() > 0:
+		p.setUser(user{name: name})
 	case caller == command.Anonymous:
-		return nil, badInput("the first user becomes the admin, but this client is not authenticated: connect with a client certificate, or pass --token-file on a cluster without TLS")
+		return badInput("the first user becomes the admin, but this client is not authenticated: " +
+			"connect with a client certificate, or pass --token-file on a cluster without TLS")
 	case caller != name:
-		return nil, badInput("the first user must be the caller, %s, who would otherwise be locked out: add that user first", displayName(caller))
+		return badInput("the first user must be the caller, %s, who would otherwise be locked out: add that user first",
+			displayName(caller))
 	default:
-		return newUser(name, credentials{}, []command.Grant{{Role: command.RoleAdmin}}), nil
+		p.setUser(user{name: name, grants: []command.Grant{clusterAdmin}})
 	}
+	return nil
 }
 
-func (p *Policy) firstUser(c command.AddFirstUser) (*user, error) {
-	admin := command.Grant{Role: command.RoleAdmin}
+func (p *Policy) addFirstUser(c command.AddFirstUser) error {
 	switch err := command.CheckUserName(c.Name); {
 	case err != nil:
-		return nil, err
-	case !p.Open():
-		return nil, badInput("the cluster already has users: add further users as one of its admins")
+		return err
+	case p.Len() > 0:
+		return badInput("the cluster already has users: add further users as one of its admins")
 	case len(c.TokenHash) == 0:
-		return nil, badInput("the first user needs a token, or nobody could act as that user: send the token's SHA-256 hash")
-	default:
-		return p.withToken(newUser(c.Name, credentials{}, []command.Grant{admin}), string(c.TokenHash))
+		return badInput("the first user needs a token, or nobody could act as that user: send the token's SHA-256 hash")
 	}
+	u := user{name: c.Name, credentials: credentials{tokenHash: string(c.TokenHash)}}
+	u.grants = []command.Grant{clusterAdmin}
+	p.setUser(u)
+	return checkToken(u.name, u.tokenHash)
 }
 
-func (u *user) withPassword(hash string) (*user, error) {
-	if err := checkPassword(u.name, hash); err != nil {
-		return nil, err
-	}
-	return newUser(u.name, credentials{tokenHash: u.tokenHash, passwordHash: hash}, u.grants), nil
-}
-
-func (u *user) withGrant(g command.Grant) (*user, error) {
-	if err := checkGrant(u.name, g); err != nil {
-		return nil, err
-	}
-	grants := slices.Clone(u.grants)
-	if i, found := slices.BinarySearchFunc(grants, g, byPrefix); found {
-		grants[i] = g
-	} else {
-		grants = slices.Insert(grants, i, g)
-	}
-	return newUser(u.name, u.credentials, grants), nil
+// grant gives a copy of a user a predefined role, in place of any other on the same prefix.
+func (u *user) grant(g command.Grant) error {
+	u.grants = slices.DeleteFunc(slices.Clone(u.grants), func(old command.Grant) bool { return old.Prefix == g.Prefix })
+	i, _ := slices.BinarySearchFunc(u.grants, g, byPrefix)
+	u.grants = slices.Insert(u.grants, i, g)
+	return checkGrant(u.name, g)
 }
 
 func byPrefix(a, b command.Grant) int { return strings.Compare(a.Prefix, b.Prefix) }
@@ -190,22 +202,27 @@ func checkGrant(name string, g command.Grant) error {
 	}
 }
 
-func (u *user) withoutGrant(g command.Grant) (*user, error) {
-	i := slices.Index(u.grants, g)
-	if i < 0 {
-		return nil, command.Errorf(command.CodeNotFound, "%s was not granted the role %v", u.name, g)
+// revoke takes a predefined role from a copy of a user.
+func (u *user) revoke(g command.Grant) error {
+	if !slices.Contains(u.grants, g) {
+		return command.Errorf(command.CodeNotFound, "%s was not granted the role %v", u.name, g)
 	}
-	return newUser(u.name, u.credentials, slices.Delete(slices.Clone(u.grants), i, i+1)), nil
+	u.grants = without(u.grants, g)
+	return nil
 }
 
-func (p *Policy) withToken(u *user, hash string) (*user, error) {
-	if err := checkToken(u.name, hash); err != nil {
-		return nil, err
+// without returns a copy of list that lacks element. It returns nil if nothing remains.
+func without[T comparable](list []T, element T) []T {
+	return append([]T(nil), slices.DeleteFunc(slices.Clone(list), func(e T) bool { return e == element })...)
+}
+
+func (p *Policy) setToken(u *user, hash string) error {
+	hasIt := func(other *user) bool { return other.name != u.name && other.tokenHash == hash }
+	if hash != "" && slices.ContainsFunc(p.users, hasIt) {
+		return badInput("another user has this token: generate a new token")
 	}
-	if hash != "" && slices.ContainsFunc(p.all(), func(other *user) bool { return other != u && other.tokenHash == hash }) {
-		return nil, badInput("another user has this token: generate a new token")
-	}
-	return newUser(u.name, credentials{tokenHash: hash, passwordHash: u.passwordHash}, u.grants), nil
+	u.tokenHash = hash
+	return checkToken(u.name, hash)
 }
 
 // checkToken returns an error if hash is invalid or the named user cannot have a token.

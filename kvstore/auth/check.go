@@ -15,7 +15,7 @@ func (p *Policy) CheckUpdate(user string, u command.Update) error {
 	if p.Open() {
 		return nil
 	}
-	c := caller{user, p.find(user)}
+	c := caller{name: user, user: p.find(user)}
 	return c.denial(c.update(u))
 }
 
@@ -24,27 +24,38 @@ func (p *Policy) CheckQuery(user string, q command.Query) error {
 	if p.Open() {
 		return nil
 	}
-	c := caller{user, p.find(user)}
+	c := caller{name: user, user: p.find(user)}
 	return c.denial(c.query(q))
 }
 
-// Require returns nil if user has the role g.Role on g.Prefix, and a *command.Error with CodeDenied
+// Require returns nil if user has the predefined role g.Role on g.Prefix, and a *command.Error with CodeDenied
 // otherwise. It authorizes operations that are not commands, such as taking a backup.
 func (p *Policy) Require(user string, g command.Grant) error {
 	if p.Open() {
 		return nil
 	}
-	c := caller{user, p.find(user)}
+	c := caller{name: user, user: p.find(user)}
 	return c.denial(c.prefix(g.Role, g.Prefix))
 }
 
-// RequireRange is like Require, but checks the role on all keys between first and last.
-func (p *Policy) RequireRange(user string, role command.Role, first, last command.Bound) error {
+// RequireEtcd is like Require, but checks that the user's roles allow reading or writing the etcd keys from key to end.
+// end has the same meaning as in a command.Permission.
+func (p *Policy) RequireEtcd(user string, role command.Role, key, end string) error {
 	if p.Open() {
 		return nil
 	}
-	c := caller{user, p.find(user)}
-	return c.denial(c.between(role, first, last))
+	c := caller{name: user, user: p.find(user)}
+	allowed := c.user.etcdRanges(role)
+	switch {
+	case end == "" && allowed.contain(key):
+		return nil
+	case end == "":
+		return c.denial(command.Grant{Role: role, Prefix: key}.String())
+	case end == noEnd:
+		return c.denial(allowed.missing(role, command.Including(key), command.Open()))
+	default:
+		return c.denial(allowed.missing(role, command.Including(key), command.Excluding(end)))
+	}
 }
 
 // caller is the client whose command is being authorized. Its check methods return a description of
@@ -137,7 +148,9 @@ func (c caller) userChange(change command.UserChange) (missing string) {
 	case command.RevokeRole:
 		return c.prefix(command.RoleAdmin, change.Grant.Prefix)
 	case command.SetToken, command.SetPassword:
-		if change.Subject() == c.name {
+		// etcd lets only admins set credentials. The thief of a password could otherwise give itself a token, which
+		// would outlive the next change of that password.
+		if change.Subject() == c.name && (c.user == nil || c.user.origin == addedNatively) {
 			return ""
 		}
 	default:
@@ -206,17 +219,19 @@ func (c caller) readKeys(keys []string) (missing string) {
 	return missing
 }
 
-// between checks that the caller has the role on all keys between first and last. The whole range
-// must lie within a single granted prefix. An empty range is always allowed.
 func (c caller) between(role command.Role, first, last command.Bound) (missing string) {
+	return c.user.nativeRanges(role).missing(role, first, last)
+}
+
+// missing describes the missing role unless one of the ranges contains all keys between first and last. An empty range
+// is always allowed.
+func (rs ranges) missing(role command.Role, first, last command.Bound) string {
 	lowest := lowestKey(first)
 	if !last.AdmitsAsUpper(lowest) {
 		return ""
 	}
-	if prefix, found := c.user.covering(role, lowest); found {
-		if _, end := command.PrefixBounds(prefix); !end.Some || !last.AdmitsAsUpper(end.Key) {
-			return ""
-		}
+	if r, found := rs.around(lowest); found && (r.end == "" || !last.AdmitsAsUpper(r.end)) {
+		return ""
 	}
 	if !first.Some && !last.Some {
 		return command.Grant{Role: role}.String()

@@ -181,7 +181,9 @@ func BenchmarkLongSequenceManyGrants(b *testing.B) {
 			grants = append(grants, grant(command.RoleWrite, key))
 		}
 	}
-	p, u := &Policy{users: []*user{newUser("alice", credentials{}, grants)}}, sequence(steps...)
+	p := &Policy{}
+	p.setUser(user{name: "alice", grants: grants})
+	u := sequence(steps...)
 	for b.Loop() {
 		require.NoError(b, p.CheckUpdate("alice", u))
 	}

@@ -2,31 +2,41 @@
 // their roles, tokens and passwords. It is part of the replicated state and changes only through
 // updates in the log, so all nodes have the same policy after applying the same instance.
 //
+// # Roles
+//
+// Users have roles, and roles give access to ranges of keys. The roles read, write and admin are predefined for every
+// prefix, and apply to both key spaces. etcd's role root is admin on all keys. Any other role is created through etcd's
+// API, and its permissions apply only to the etcd key space.
+//
 // # Rules
 //
-//   - A cluster without users is open: every client may do everything.
-//   - Otherwise, a caller that is not a known user is denied everything. An unauthenticated client
+//   - While access control is off, the policy is open: every client may do everything, including turning it on. Only an
+//     admin on all keys may turn it off again, and there is always such an admin while it is on.
+//   - The first user that is added natively turns access control on. It must be the caller or come with a token, and
+//     becomes an admin on all keys.
+//   - A caller that is not a known user is denied everything. An unauthenticated client
 //     acts as the user command.Anonymous, if that user has been added.
 //   - A command requires a role on every key that it could access, regardless of which keys exist.
-//     Otherwise the whole command is denied. A range must lie within a single granted prefix.
+//     Otherwise the whole command is denied. A range must lie within a single granted prefix, or within the
+//     permissions of the user's other roles together.
 //   - Reading or asserting a key requires the read role, and modifying a key requires the write
 //     role. Counting keys requires read on all keys, and calling a user function requires write on
 //     all keys.
-//   - Granting and revoking a role require admin on the prefix. Adding or removing a user, setting
-//     another user's token or password, revoking certificates, enabling a feature, listing the owners
-//     of leases and revoking a user's leases require admin on all keys.
-//   - A Nop, listing users or features, and setting the caller's own token or password require no role
-//     when they are executed. A node has stricter rules for the updates that it proposes (see
-//     [Policy.RequireWriter]).
-//   - The first user must be the caller or come with a token, and becomes an admin on all keys. From
-//     then on there is always at least one such admin, so a cluster never becomes open again.
+//   - Granting and revoking a predefined role natively require admin on the prefix. Every other change of users or
+//     roles, enabling a feature, listing the owners of leases and revoking a user's leases require admin on all keys.
+//   - A Nop and listing users or features require no role when they are executed. Neither does setting the caller's own
+//     token or password, if the caller was added natively. A node has stricter rules for the updates that it proposes
+//     (see [Policy.RequireWriter]).
 //
 // # Reading order
 //
-//	policy.go        users and their roles
+//	policy.go        users and their credentials
+//	roles.go         roles, and the names of users and roles in etcd's API
+//	ranges.go        the keys that the roles of a user cover
 //	check.go         the roles that each command requires
 //	keyset.go        roles on sets of keys, such as the keys of a lease
-//	change.go        changes to users
+//	change.go        changes to users through the native protocol
+//	calls.go         changes to users and roles through etcd's API
 //	certificates.go  revoked certificates, and the protection of the last admin
 //	revoked.go       taking away from a policy what later policies no longer allow
 //	limits.go        each user's share of replicated resources

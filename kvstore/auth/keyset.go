@@ -1,8 +1,6 @@
 package auth
 
 import (
-	"slices"
-
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
@@ -10,49 +8,37 @@ import (
 // from.
 type KeySet func(from string) (key string, found bool)
 
-// HasRoleOnAll reports whether user has the role on every key of the set. It skips each permitted
-// prefix with one seek, so its cost is bounded by the number of the user's grants and not by the
-// size of the set.
+// HasRoleOnAll reports whether user may read or write, according to role, every etcd key of the set. It skips each
+// permitted range with one seek, so its cost is bounded by the user's roles and not by the size of the set.
 func (p *Policy) HasRoleOnAll(user string, role command.Role, keys KeySet) bool {
-	u := p.find(user)
-	if p.Open() || u.has(role, "") {
+	allowed := p.find(user).etcdRanges(role)
+	if p.Open() || allowed.contain("") {
 		return true
 	}
 	key, found := keys("")
 	for found {
-		prefix, permitted := u.covering(role, key)
-		if !permitted {
-			return false
+		r, permitted := allowed.around(key)
+		if !permitted || r.end == "" {
+			return permitted
 		}
-		_, end := command.PrefixBounds(prefix)
-		if !end.Some {
-			break
-		}
-		key, found = keys(end.Key)
+		key, found = keys(r.end)
 	}
 	return true
 }
 
-// HasRoleOnAny reports whether user has the role on at least one key of the set, which must not be
-// empty. Like HasRoleOnAll, it seeks at most once for each of the user's grants.
+// HasRoleOnAny is like HasRoleOnAll for at least one key of the set, which must not be empty. It seeks at most once for
+// each permitted range.
 func (p *Policy) HasRoleOnAny(user string, role command.Role, keys KeySet) bool {
-	u := p.find(user)
-	if p.Open() || u.has(role, "") {
+	allowed := p.find(user).etcdRanges(role)
+	if p.Open() || allowed.contain("") {
 		return true
 	}
-	if u == nil {
-		return false
-	}
-	for prefixes := u.widest[role]; len(prefixes) > 0; {
-		key, found := keys(prefixes[0])
-		if !found {
-			return false
+	for len(allowed) > 0 {
+		key, found := keys(allowed[0].start)
+		if !found || allowed.contain(key) {
+			return found
 		}
-		if u.has(role, key) {
-			return true
-		}
-		passed, _ := slices.BinarySearch(prefixes, key)
-		prefixes = prefixes[passed:]
+		allowed = allowed[allowed.startingBy(key):]
 	}
 	return false
 }

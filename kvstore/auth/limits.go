@@ -2,7 +2,7 @@ package auth
 
 import "github.com/openvstorage/arakoon-go/kvstore/command"
 
-// RequireWriter returns a *command.Error with CodeDenied unless user has the write role on some prefix.
+// RequireWriter returns a *command.Error with CodeDenied unless user may write some key.
 //
 // A node checks this before it proposes an update. Some updates access no key, such as the deletion of an
 // empty range, but every node would still have to store them in its log.
@@ -10,12 +10,12 @@ func (p *Policy) RequireWriter(user string) error {
 	if p.Open() {
 		return nil
 	}
-	c := caller{user, p.find(user)}
+	c := caller{name: user, user: p.find(user)}
 	return c.denial(c.writesAnyPrefix())
 }
 
 func (c caller) writesAnyPrefix() (missing string) {
-	if c.user == nil || len(c.user.widest[command.RoleWrite]) == 0 {
+	if len(c.user.etcdRanges(command.RoleWrite)) == 0 {
 		return "write on any prefix"
 	}
 	return ""

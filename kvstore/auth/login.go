@@ -6,6 +6,7 @@ import (
 	"crypto/subtle"
 	"encoding/base64"
 	"encoding/binary"
+	"regexp"
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
@@ -13,7 +14,7 @@ import (
 
 // Login proves that a client knows the password of a user. Every node can check it against its
 // policy, so nothing is stored when a client logs in. It is valid until the password is set again or
-// the user is removed.
+// the user is removed. Its token also ends when access control is turned off.
 type Login struct {
 	User string
 	Key  command.ClientKey
@@ -42,11 +43,14 @@ func (p *Policy) mask(name string, proof []byte) {
 	hash := p.PasswordHash(name)
 	mac := hmac.New(sha256.New, hash[:])
 	_, _ = mac.Write(proof[keyBytes:]) // writing to a hash cannot fail
+	if p != nil && p.disables > 0 {
+		_, _ = mac.Write(binary.LittleEndian.AppendUint64(nil, p.disables))
+	}
 	subtle.XORBytes(proof, proof[:keyBytes], mac.Sum(nil))
 }
 
 // LoginOf returns the arguments from which Token has made a token, and reports whether p accepts the login.
-// TokenUses determines whether the token has expired.
+// TokenUses determines whether the token has expired. l.User is empty if token has another form.
 func (p *Policy) LoginOf(token string) (l Login, issued int64, accepted bool) {
 	encodedName, encodedProof, _ := strings.Cut(token, ".")
 	name, nameErr := base64.RawURLEncoding.DecodeString(encodedName)
@@ -56,7 +60,7 @@ func (p *Policy) LoginOf(token string) (l Login, issued int64, accepted bool) {
 	}
 	p.mask(string(name), proof)
 	l = Login{User: string(name), Key: command.ClientKey(proof)}
-	return l, int64(binary.LittleEndian.Uint64(proof[keyBytes:])), p.Accepts(l)
+	return l, int64(binary.LittleEndian.Uint64(proof[keyBytes:])), !p.Open() && p.Accepts(l)
 }
 
 // PasswordHash returns the hash of the named user's password. If there is no such user or password,
@@ -66,9 +70,46 @@ func (p *Policy) PasswordHash(name string) (h command.PasswordHash) {
 	if u := p.find(name); u != nil && u.passwordHash != "" {
 		copy(h[:], u.passwordHash)
 	} else {
-		binary.LittleEndian.PutUint32(h[:], command.PasswordIterations)
+		copy(h[:], unmatchedHash)
 	}
 	return h
+}
+
+// unmatchedHash is a command.PasswordHash that no password matches.
+var unmatchedHash = string(binary.LittleEndian.AppendUint32(nil, command.PasswordIterations)) +
+	strings.Repeat("\x00", command.PasswordHashBytes-4)
+
+// IncompleteHash returns etcd's hash of the named user's password if p has no other hash of it, or else "".
+//
+// Only a slow computation can verify a password with bcrypt, so that hash cannot verify a token on every request.
+// The node that first sees the correct password must therefore propose a command.CompletePassword.
+func (p *Policy) IncompleteHash(name string) string {
+	if u := p.find(name); u != nil && u.passwordHash == unmatchedHash {
+		return u.bcrypt
+	}
+	return ""
+}
+
+// CompleteHash returns the value for command.AuthCall.Hash, given a password and its valid bcrypt hash. It reuses the
+// salt of that hash, so nodes that serve the first logins of a user at the same time compute the same result.
+func CompleteHash(password, bcrypt string) []byte {
+	salt := [command.SaltBytes]byte([]byte(bcrypt[len("$2a$10$"):]))
+	hash := command.HashPassword(password, salt, command.PasswordIterations)
+	return hash[:]
+}
+
+// maxBcryptCost bounds the work of one login, at 64 times etcd's default.
+const maxBcryptCost = "16"
+
+var bcryptPattern = regexp.MustCompile(`^\$2[a-z]\$([0-9]{2})\$[./A-Za-z0-9]{53}$`)
+
+// checkBcrypt returns an error unless hash is empty, or a bcrypt hash with an acceptable cost.
+func checkBcrypt(name, hash string) error {
+	if match := bcryptPattern.FindStringSubmatch(hash); hash != "" && (match == nil || match[1] > maxBcryptCost) {
+		return badInput("the password of %s is not a bcrypt hash with a cost of at most %s: set the password again",
+			displayName(name), maxBcryptCost)
+	}
+	return nil
 }
 
 // Accepts reports whether l was derived from the current password of its user. It costs one SHA-256.

@@ -8,74 +8,56 @@ import (
 )
 
 // Policy holds the users of a cluster with their roles and credentials. It is immutable and safe for
-// concurrent use. A nil *Policy is valid and represents an open cluster, which has no users and
-// allows everything.
+// concurrent use. A nil *Policy is valid and represents a cluster that has never had a user or a role.
 type Policy struct {
-	users []*user // sorted by name, never empty
+	users []*user // sorted by name, with an admin on all keys unless off is set
+	roles []role  // the roles that are not predefined, sorted by name
 	pins  []pin   // sorted by name
+	off   bool    // access control is not enforced
+	// calls counts the changes that were made through etcd's API, and disables counts those that have set off.
+	// While calls is 0, the policy has no part that protocol version 7 lacks, apart from the times of pins.
+	calls, disables uint64
+	size            int // of the encoding
 }
 
-// user holds the credentials and the grants of one user. It is immutable, because successive
-// policies share it.
+// user holds the credentials and the roles of one user. It is immutable once it belongs to a policy, because
+// successive policies share it.
 type user struct {
 	name string
 	credentials
-	grants []command.Grant // sorted by prefix, with at most one grant per prefix
-	// widest is an index of the user's grants by role. Each element is a sorted list of the key
-	// prefixes on which the user has at least that role. Prefixes that are covered by a shorter one
-	// are omitted, so one binary search finds the prefix that covers a key.
-	widest [command.RoleAdmin + 1][]string
+	origin origin
+	grants []command.Grant // the predefined roles, sorted by prefix, with at most one per prefix
+	roles  []string        // the names of the other roles, sorted, all of which exist
+	access                 // derived from grants and roles
 }
+
+// origin records how a user was added. The numeric values are persisted.
+type origin uint8
+
+const (
+	addedNatively origin = iota
+	addedThroughEtcd
+	addedWithoutPassword // through etcd's API, with the option that prevents it from setting a password
+)
 
 // credentials holds the hashes with which a user without a certificate is authenticated.
 type credentials struct {
 	tokenHash    string // empty if the user has no token
 	passwordHash string // a command.PasswordHash, or empty if the user has no password
+	bcrypt       string // etcd's hash of the same password, or empty if the password was not set through etcd's API
 }
 
-func newUser(name string, c credentials, grants []command.Grant) *user {
-	u := &user{name: name, credentials: c, grants: grants}
-	for _, g := range grants {
-		for role := command.RoleRead; role <= g.Role; role++ {
-			if w := u.widest[role]; len(w) == 0 || !strings.HasPrefix(g.Prefix, w[len(w)-1]) {
-				u.widest[role] = append(w, g.Prefix)
-			}
-		}
-	}
-	return u
-}
-
-// covering returns the shortest prefix of key on which u has the given role. A nil user has no
-// roles.
-func (u *user) covering(role command.Role, key string) (prefix string, found bool) {
-	if u == nil || !role.Valid() {
-		return "", false
-	}
-	w := u.widest[role]
-	i, equal := slices.BinarySearch(w, key)
-	if !equal {
-		i--
-	}
-	if i < 0 || !strings.HasPrefix(key, w[i]) {
-		return "", false
-	}
-	return w[i], true
-}
-
-// has reports whether u has the given role on key, and therefore on all keys that start with key.
-func (u *user) has(role command.Role, key string) bool {
-	_, found := u.covering(role, key)
-	return found
-}
+// has reports whether u has the given predefined role on key, and therefore on all keys that start with key. A nil
+// user has no roles.
+func (u *user) has(role command.Role, key string) bool { return u.nativeRanges(role).contain(key) }
 
 // isClusterAdmin reports whether u has the admin role on all keys.
 func (u *user) isClusterAdmin() bool { return u.has(command.RoleAdmin, "") }
 
-// Open reports whether the policy has no users, in which case every client may do everything.
-func (p *Policy) Open() bool { return p == nil }
+// Open reports whether access control is off, in which case every client may do everything.
+func (p *Policy) Open() bool { return p == nil || p.off }
 
-// Admin returns the first user who has the admin role on all keys, or command.Anonymous if the policy
-// is open.
+// Admin returns the first user who has the admin role on all keys, or command.Anonymous if there is none.
 func (p *Policy) Admin() string {
 	for _, u := range p.all() {
 		if u.isClusterAdmin() {
@@ -97,17 +79,50 @@ func (p *Policy) HasRole(user string) bool {
 		return true
 	}
 	u := p.find(user)
-	return u != nil && len(u.grants) > 0
+	return u != nil && len(u.grants)+len(u.roles) > 0
 }
 
-// SameRoles reports whether p and other give the named user the same roles.
-func (p *Policy) SameRoles(other *Policy, name string) bool {
+// HasPredefinedRole reports whether the named user has the role read, write or admin on some prefix.
+func (p *Policy) HasPredefinedRole(name string) bool {
+	return len(p.find(name).nativeRanges(command.RoleRead)) > 0
+}
+
+// SameReads reports whether p and other let the named user read the same keys of the etcd key space.
+func (p *Policy) SameReads(other *Policy, name string) bool {
 	if p == other || p.Open() || other.Open() {
-		return p == other
+		return p.Open() == other.Open()
 	}
-	u := p.find(name)
-	v := other.find(name)
-	return u == v || u != nil && v != nil && slices.Equal(u.grants, v.grants)
+	return slices.Equal(p.find(name).etcdRanges(command.RoleRead), other.find(name).etcdRanges(command.RoleRead))
+}
+
+// clone returns a copy of p whose lists can be modified. It must be sealed before it is returned to a caller.
+func (p *Policy) clone() *Policy {
+	if p == nil {
+		return &Policy{off: true}
+	}
+	return &Policy{users: slices.Clone(p.users), roles: slices.Clone(p.roles), pins: slices.Clone(p.pins),
+		off: p.off, calls: p.calls, disables: p.disables}
+}
+
+// seal completes a modified clone, and returns it.
+func (p *Policy) seal() *Policy {
+	p.size = len(p.Encode())
+	return p
+}
+
+// setUser adds u to a clone, or replaces the user with the same name.
+func (p *Policy) setUser(u user) {
+	u.access = p.accessOf(&u)
+	p.removeUser(u.name)
+	i, _ := p.search(u.name)
+	p.users = slices.Insert(p.users, i, &u)
+}
+
+// removeUser removes the named user from a clone.
+func (p *Policy) removeUser(name string) {
+	if i, found := p.search(name); found {
+		p.users = slices.Delete(p.users, i, i+1)
+	}
 }
 
 // all returns the users, sorted by name.
@@ -144,15 +159,17 @@ func (p *Policy) UserOfToken(hash [command.TokenHashBytes]byte) (string, bool) {
 }
 
 // Users returns the users that are visible to caller, sorted by name. An admin on all keys sees
-// everything. Any other caller sees its own entry and the grants that it is allowed to revoke.
+// everything, as does everyone while the policy is open. Any other caller sees its own entry and the grants that it
+// is allowed to revoke.
 func (p *Policy) Users(caller string) []command.User {
 	viewer := p.find(caller)
 	var seen []command.User
 	for _, u := range p.all() {
 		grants := slices.Clone(u.grants)
-		if u == viewer || viewer.isClusterAdmin() {
-			seen = append(seen, command.User{Name: u.name, Grants: grants, HasToken: u.tokenHash != "",
-				HasPassword: u.passwordHash != "", Certificates: p.certificateStatus(u.name)})
+		if u == viewer || viewer.isClusterAdmin() || p.off {
+			seen = append(seen, command.User{Name: u.name, Grants: grants, Roles: slices.Clone(u.roles),
+				HasToken: u.tokenHash != "", HasPassword: u.passwordHash != "",
+				Certificates: p.certificateStatus(u.name), Unenforced: p.off})
 			continue
 		}
 		grants = slices.DeleteFunc(grants, func(g command.Grant) bool { return !viewer.has(command.RoleAdmin, g.Prefix) })

@@ -1,13 +1,14 @@
 package auth
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
 // Revoked returns the changes that take away from p whatever one of the later policies no longer
-// allows. They are sorted by user, and each is one of the following:
+// allows. Those for users come first, sorted by user, and each is one of the following:
 //
 //   - a RemoveUser for a user that is gone
 //   - a RevokeRole for a grant that is gone, unless a shorter prefix still gives that role
@@ -16,10 +17,12 @@ import (
 //   - a SetPassword without a hash for a password that was removed or replaced
 //   - a SetCertificates for a user whose certificates were revoked. It names no keys, because the user
 //     needs a new certificate, and must not be applied as it is.
+//   - an AuthCall with UserRevokeRole for a role that the user has lost
+//   - an AuthCall with RoleRevokePermission for a permission that is gone or allows less
 //
-// An open policy revokes nothing.
+// A nil policy revokes nothing.
 func (p *Policy) Revoked(later ...*Policy) (changes []command.UserChange) {
-	later = slices.DeleteFunc(slices.Clone(later), (*Policy).Open)
+	later = slices.DeleteFunc(slices.Clone(later), func(l *Policy) bool { return l == nil })
 	for _, u := range p.all() {
 		var versions []*user
 		for _, l := range later {
@@ -29,6 +32,26 @@ func (p *Policy) Revoked(later ...*Policy) (changes []command.UserChange) {
 		repinned := func(l *Policy) bool { return l.pinOf(u.name) != pin{} && l.pinOf(u.name) != p.pinOf(u.name) }
 		if !slices.Contains(versions, nil) && slices.ContainsFunc(later, repinned) {
 			changes = append(changes, command.SetCertificates{User: u.name})
+		}
+	}
+	for _, r := range p.namedRoles() {
+		changes = append(changes, r.revoked(later)...)
+	}
+	return changes
+}
+
+// revoked implements Revoked for one role. The users of a deleted role have lost it, so that needs no change here.
+func (r role) revoked(later []*Policy) (changes []command.UserChange) {
+	for _, permission := range r.permissions {
+		stillAllows := func(kept command.Permission) bool {
+			return sameRange(kept, permission) && permission.Access&^kept.Access == 0
+		}
+		revokes := func(l *Policy) bool {
+			version := l.findRole(r.name)
+			return version != nil && !slices.ContainsFunc(version.permissions, stillAllows)
+		}
+		if slices.ContainsFunc(later, revokes) {
+			changes = append(changes, command.AuthCall{Op: command.RoleRevokePermission, Role: r.name, Permission: permission})
 		}
 	}
 	return changes
@@ -51,10 +74,16 @@ func (u *user) revoked(versions []*user) (changes []command.UserChange) {
 			changes = append(changes, command.GrantRole{User: u.name, Grant: left})
 		}
 	}
+	for _, name := range u.roles {
+		if slices.ContainsFunc(versions, func(v *user) bool { return !slices.Contains(v.roles, name) }) {
+			changes = append(changes, command.AuthCall{Op: command.UserRevokeRole, User: etcdName(u.name), Role: name})
+		}
+	}
 	if u.tokenHash != "" && slices.ContainsFunc(versions, func(v *user) bool { return v.tokenHash != u.tokenHash }) {
 		changes = append(changes, command.SetToken{User: u.name})
 	}
-	if u.passwordHash != "" && slices.ContainsFunc(versions, func(v *user) bool { return v.passwordHash != u.passwordHash }) {
+	hasOtherPassword := func(v *user) bool { return cmp.Or(v.bcrypt, v.passwordHash) != cmp.Or(u.bcrypt, u.passwordHash) }
+	if u.passwordHash != "" && slices.ContainsFunc(versions, hasOtherPassword) {
 		changes = append(changes, command.SetPassword{User: u.name})
 	}
 	return changes

@@ -33,7 +33,7 @@ func (QueryAs) isQuery()   {}
 // A password adds less than that.
 const (
 	maxCallerBytes      = 1 + 4 + MaxUserNameBytes
-	maxCertificateBytes = 1 + 2*4 + (1+10)*FingerprintBytes
+	maxCertificateBytes = 1 + 2*4 + (1+10)*FingerprintBytes + timeBytes
 )
 
 // Sign returns u as it enters the log of a cluster with the given protocol version, on behalf of a user
@@ -45,7 +45,7 @@ func Sign(u Update, user string, c Certificate, version byte) Update {
 	case version < AuthenticatedSince:
 		return UpdateAs{User: user, Update: u}
 	default:
-		return UpdateAs{User: user, Update: u, Certificate: c}
+		return UpdateAs{User: user, Update: u, Certificate: c.InVersion(version)}
 	}
 }
 
@@ -73,14 +73,16 @@ func QueryCaller(q Query) (user string, bare Query) {
 // The request in an MVCCUpdate is opaque here, and mvcc.NeedsVersion covers it.
 func NeedsVersion(u Update) byte {
 	as, _ := u.(UpdateAs)
-	if as.Password != "" {
+	_, bare := Caller(u)
+	wrapped, isWrapped := bare.(Authenticated)
+	_, isCall := bare.(AuthCall)
+	_, pins := bare.(SetCertificates)
+	switch {
+	case as.Password != "":
 		return PasswordSince
-	}
-	if as.Certificate.Key != "" {
-		return AuthenticatedSince
-	}
-	switch _, bare := Caller(u); bare.(type) {
-	case Authenticated, SetCertificates:
+	case isCall || as.Certificate.Issued != 0 || wrapped.Certificate.Issued != 0 || wrapped.Time != 0:
+		return AuthCallSince
+	case isWrapped || pins || as.Certificate.Key != "":
 		return AuthenticatedSince
 	default:
 		return 0

@@ -1,6 +1,9 @@
 package command
 
-import "crypto/sha256"
+import (
+	"crypto/sha256"
+	"encoding/binary"
+)
 
 // FingerprintBytes is the size of a fingerprint, which is the first half of a SHA-256 hash.
 const FingerprintBytes = 16
@@ -43,19 +46,47 @@ func (f Fingerprints) Overlaps(other Fingerprints) bool {
 	return false
 }
 
-// Certificate identifies a verified client certificate. It omits the dates and the serial number, so a
-// renewal does not change it. The zero value stands for no certificate.
+// Certificate identifies a verified client certificate. The zero value stands for no certificate.
 type Certificate struct {
 	Key     Fingerprints // its public key
 	Issuers Fingerprints // the issuers of all certificates in its chain
+	Issued  int64        // the start of its validity in Unix seconds, or 0 if that is unknown
+}
+
+// InVersion returns the part of c that the log of a cluster with the given protocol version can hold.
+func (c Certificate) InVersion(version byte) Certificate {
+	if version < AuthCallSince {
+		c.Issued = 0
+	}
+	return c
 }
 
 func appendCertificate(dst []byte, c Certificate) []byte {
-	return appendString(appendString(dst, string(c.Key)), string(c.Issuers))
+	return appendTime(appendString(appendString(dst, string(c.Key)), string(c.Issuers)), c.Issued)
 }
 
 func (d *decoder) certificate() Certificate {
-	return Certificate{Key: d.fingerprints(), Issuers: d.fingerprints()}
+	return Certificate{Key: d.fingerprints(), Issuers: d.fingerprints(), Issued: d.optionalTime()}
+}
+
+const timeBytes = 1 + 8
+
+func appendTime(dst []byte, seconds int64) []byte {
+	if seconds == 0 {
+		return dst
+	}
+	return binary.LittleEndian.AppendUint64(append(dst, kindTime), uint64(seconds))
+}
+
+func (d *decoder) optionalTime() int64 {
+	if !d.skip(kindTime) {
+		return 0
+	}
+	seconds := d.u64()
+	if seconds == 0 {
+		d.fail("the time 0 is not omitted")
+	}
+	return int64(seconds)
 }
 
 func (d *decoder) optionalCertificate() Certificate {
@@ -72,7 +103,8 @@ func (d *decoder) optionalCertificate() Certificate {
 // CertificateStatus specifies which of the certificates with a user's name are accepted.
 type CertificateStatus uint8
 
-// These are the values of CertificateStatus.
+// These are the values of CertificateStatus. With any of them, the certificates that an outside CA has issued for new
+// keys after the revocation are accepted too (see Authenticated.Time).
 const (
 	AnyCertificate     CertificateStatus = iota // all that a trusted CA has signed
 	PinnedCertificates                          // those with the keys of the latest SetCertificates

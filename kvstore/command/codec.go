@@ -18,7 +18,8 @@ import (
 //	 42 RecordLoad    ID u64, done u64, entries u64, name, finished u8
 //	 43 SetPassword   name, hash         44 AddFirstUser  name, hash
 //	 45 SetCertificates name, fingerprints
-//	 46 Authenticated   hash, certificate, fingerprints (of the authorities), change
+//	 46 Authenticated   hash, certificate, fingerprints (of the authorities), [time,] change
+//	 49 AuthCall        op u8, access u8, no password u8, name, name, key, key, hash (bcrypt), hash
 //	update   := kind u8, then
 //	  1 Set           key, value         14 DeletePrefix  prefix
 //	  2 Delete        key                15 AssertExists  key
@@ -29,7 +30,8 @@ import (
 //	  7 UserFunction  name, argument?
 //	  8 Assert        key, value?
 //	key, value, prefix, name, hash, fingerprints, ballot, request := length u32, bytes
-//	certificate := fingerprints (of the key), fingerprints (of the issuers)
+//	certificate := fingerprints (of the key), fingerprints (of the issuers), [time]
+//	time := 50 u8, seconds u64 (not 0)
 //	password := fingerprints (exactly one)
 //	grant := role u8, prefix
 //	x? := 0 u8 | 1 u8, length u32, bytes
@@ -67,6 +69,8 @@ const (
 	kindAuthenticated   = 46
 	kindCertificate     = 47
 	kindPassword        = 48
+	kindAuthCall        = 49
+	kindTime            = 50 // not a multiple of FingerprintBytes, so no list of fingerprints begins with it
 )
 
 // loggedSteps is the maximum number of sequence steps that Decode accepts in one update. It exceeds
@@ -80,7 +84,8 @@ var ErrMalformed = errors.New("command: malformed update")
 func Encode(u Update) []byte {
 	size := 2 + Size(u)
 	if as, ok := u.(UpdateAs); ok {
-		size += 1 + 4 + len(as.User) + 1 + 2*4 + len(as.Certificate.Key) + len(as.Certificate.Issuers) + len(as.Password)
+		size += 1 + 4 + len(as.User) + 1 + 2*4 + len(as.Certificate.Key) + len(as.Certificate.Issuers) + timeBytes +
+			len(as.Password)
 	}
 	return Append(make([]byte, 0, size), u)
 }
@@ -147,6 +152,13 @@ func appendUpdate(dst []byte, u Update) []byte {
 
 func appendCount(dst []byte, n int) []byte {
 	return binary.LittleEndian.AppendUint32(dst, uint32(n))
+}
+
+func flagByte(set bool) byte {
+	if set {
+		return 1
+	}
+	return 0
 }
 
 func appendString(dst []byte, s string) []byte { return append(appendCount(dst, len(s)), s...) }

@@ -36,6 +36,7 @@
 //	describe.go     human-readable descriptions
 //	user.go         user names and roles (package auth has the rules)
 //	userchange.go   updates that change users
+//	authcall.go     the calls of etcd's Auth service
 //	certificate.go  the fingerprints of certificates
 //	password.go     the stored form of passwords
 //	caller.go       attaching the caller's identity to a command

@@ -31,11 +31,7 @@ func appendRecordLoad(dst []byte, u RecordLoad) []byte {
 	for _, n := range []uint64{u.ID, u.Done, u.Entries} {
 		dst = binary.LittleEndian.AppendUint64(dst, n)
 	}
-	dst = appendString(dst, u.Source)
-	if u.Finished {
-		return append(dst, 1)
-	}
-	return append(dst, 0)
+	return append(appendString(dst, u.Source), flagByte(u.Finished))
 }
 
 func (d *decoder) recordLoad() Update {

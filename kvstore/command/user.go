@@ -26,17 +26,21 @@ func CheckUserName(name string) error {
 	return nil
 }
 
+// EtcdAnonymous is the name of the user that etcd's API calls "anonymous". That is an ordinary user in etcd, so its
+// roles must not apply to unauthenticated clients.
+const EtcdAnonymous = "etcd:anonymous"
+
 // UserNamed maps the name in a client certificate to a user name. It returns Anonymous if name is
-// not a valid user name.
+// EtcdAnonymous or not a valid user name.
 func UserNamed(name string) string {
-	if name == "" || CheckUserName(name) != nil {
+	if name == "" || name == EtcdAnonymous || CheckUserName(name) != nil {
 		return Anonymous
 	}
 	return name
 }
 
-// Role is a level of access to the keys under a prefix. Each role includes the permissions of the
-// lower roles.
+// Role is one of the predefined roles, which give access to the keys under a prefix in both key spaces. Each role
+// includes the permissions of the lower roles.
 type Role uint8
 
 // The roles are listed in ascending order of privilege. Their numeric values are persisted in logs
@@ -91,17 +95,20 @@ func (g Grant) String() string {
 // User describes a user in the result of ListUsers.
 type User struct {
 	Name         string
-	Grants       []Grant // sorted by prefix, with at most one grant per prefix
+	Grants       []Grant  // the predefined roles, sorted by prefix, with at most one per prefix
+	Roles        []string // the sorted names of the roles that were created through etcd's API
 	HasToken     bool
 	HasPassword  bool
 	Certificates CertificateStatus
+	Unenforced   bool // access control is turned off, so every client may do everything
 }
 
 // These are the bits of the credentials in an encoded User.
 const (
 	hasToken = 1 << iota
 	hasPassword
-	certificatesShift = iota // the remaining bits hold the CertificateStatus
+	certificatesShift = iota // the following bits hold the CertificateStatus
+	unenforced        = 1 << 7
 )
 
 func (u User) credentials() (bits byte) {
@@ -111,18 +118,23 @@ func (u User) credentials() (bits byte) {
 	if u.HasPassword {
 		bits |= hasPassword
 	}
-	return bits | byte(u.Certificates)<<certificatesShift
+	return bits | byte(u.Certificates)<<certificatesShift | flagByte(u.Unenforced)*unenforced
 }
 
 // EncodeUsers encodes the result of a ListUsers query. The format uses the notation of codec.go:
 //
 //	users := count u32, then per user: name, credentials u8, count u32, grants
+//
+// The name of a role that is not predefined is the prefix of a grant with the role 0.
 func EncodeUsers(users []User) []byte {
 	b := appendCount(nil, len(users))
 	for _, u := range users {
-		b = appendCount(append(appendString(b, u.Name), u.credentials()), len(u.Grants))
+		b = appendCount(append(appendString(b, u.Name), u.credentials()), len(u.Grants)+len(u.Roles))
 		for _, g := range u.Grants {
 			b = appendGrant(b, g)
+		}
+		for _, name := range u.Roles {
+			b = appendGrant(b, Grant{Prefix: name})
 		}
 	}
 	return b
@@ -138,12 +150,17 @@ func DecodeUsers(b []byte) ([]User, error) {
 		bits := d.u8()
 		u.HasToken = bits&hasToken != 0
 		u.HasPassword = bits&hasPassword != 0
-		u.Certificates = CertificateStatus(bits >> certificatesShift)
+		u.Unenforced = bits&unenforced != 0
+		u.Certificates = CertificateStatus(bits &^ unenforced >> certificatesShift)
 		if u.Certificates > NoCertificate {
 			d.fail("unknown credentials %#x", bits)
 		}
 		for range d.count(minGrantBytes) {
-			u.Grants = append(u.Grants, d.grant())
+			if g := d.grant(); g.Role == 0 {
+				u.Roles = append(u.Roles, g.Prefix)
+			} else {
+				u.Grants = append(u.Grants, g)
+			}
 		}
 		users = append(users, u)
 	}

@@ -4,7 +4,7 @@ import "fmt"
 
 // UserChange is an update that manages a user. It is one of AddUser, AddFirstUser, RemoveUser,
 // GrantRole, RevokeRole, SetToken, SetPassword, SetCertificates and RevokeLeases, optionally wrapped in
-// Authenticated, and cannot be a step of a sequence.
+// Authenticated, or else an AuthCall. It cannot be a step of a sequence.
 // It fails with CodeDenied if the caller lacks the required role, with CodeNotFound if the user does
 // not exist (except for AddUser, AddFirstUser and RevokeLeases), and with CodeBadInput if it violates
 // another rule of package auth.
@@ -71,12 +71,16 @@ type (
 	// from version AuthenticatedSince on, and a client cannot send it. It selects the rules of that
 	// version, so that earlier log entries keep their meaning. See auth.Policy.Apply.
 	Authenticated struct {
-		UserChange // neither Authenticated nor RevokeLeases
-		// Certificate or TokenHash is the credential of the caller. An anonymous caller has neither.
+		UserChange // not Authenticated, RevokeLeases or AuthCall
+		// Certificate or TokenHash is the credential of the caller. A caller that is anonymous or has logged in
+		// with a password has neither.
 		Certificate Certificate
 		TokenHash   []byte
 		// Authorities holds the names of the CAs that the node trusts. It is empty without TLS.
 		Authorities Fingerprints
+		// Time is the node's clock in Unix seconds. A revocation spares the certificates that are issued for new
+		// keys after this time. If it is 0, the revocation also covers all future certificates.
+		Time int64
 	}
 
 	// RevokeLeases revokes leases of the MVCC store that a user owns, and deletes their keys. One
@@ -172,10 +176,13 @@ func userChangeKind(c UserChange) byte {
 }
 
 func appendUserChange(dst []byte, c UserChange) []byte {
+	if call, isCall := c.(AuthCall); isCall {
+		return appendAuthCall(dst, call)
+	}
 	if a, wrapped := c.(Authenticated); wrapped {
 		dst = appendBytes(append(dst, kindAuthenticated), a.TokenHash)
 		dst = appendString(appendCertificate(dst, a.Certificate), string(a.Authorities))
-		return appendUserChange(dst, a.UserChange)
+		return appendUserChange(appendTime(dst, a.Time), a.UserChange)
 	}
 	dst = appendString(append(dst, userChangeKind(c)), c.Subject())
 	switch c := c.(type) {
@@ -234,6 +241,8 @@ func (d *decoder) userChangeOrUpdate() Update {
 		return SetCertificates{User: d.string(), Keys: d.fingerprints()}
 	case d.skip(kindAuthenticated):
 		return d.authenticated()
+	case d.skip(kindAuthCall):
+		return d.authCall()
 	default:
 		return d.update(MaxDepth)
 	}
@@ -252,8 +261,9 @@ func (d *decoder) authenticated() Update {
 		TokenHash:   d.bytes(),
 		Certificate: d.certificate(),
 		Authorities: d.fingerprints(),
+		Time:        d.optionalTime(),
 	}
-	if !d.skip(kindAuthenticated) && !d.skip(kindRevokeLeases) {
+	if !d.skip(kindAuthenticated) && !d.skip(kindRevokeLeases) && !d.skip(kindAuthCall) {
 		a.UserChange, _ = d.userChangeOrUpdate().(UserChange)
 	}
 	if a.UserChange == nil {
@@ -266,6 +276,8 @@ func describeUserChange(c UserChange) string {
 	switch c := c.(type) {
 	case Authenticated:
 		return describeUserChange(c.UserChange)
+	case AuthCall:
+		return fmt.Sprint("AuthCall;", c.Op, ";", c.Arguments())
 	case SetCertificates:
 		return fmt.Sprintf("%s;%x", describeKey("SetCertificates", c.User), c.Keys)
 	case AddUser:

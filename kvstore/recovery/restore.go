@@ -341,14 +341,14 @@ func (r *Restore) examineLater() error {
 		r.result.PinnedAdmin = admin
 	}
 	r.settings = append(r.settings, restored.Setting)
-	if restored.Policy.Open() && !r.opts.Replace {
+	if restored.Policy == nil && !r.opts.Replace {
 		return nil
 	}
 	later, err := r.opts.Backup.follow(restored, r.opts.Progress)
 	for _, end := range later.ends {
 		r.settings = append(r.settings, end.Setting)
 	}
-	if !restored.Policy.Open() {
+	if restored.Policy != nil {
 		r.result.Revocations = revocations(restored, later)
 	}
 	return err

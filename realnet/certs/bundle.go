@@ -45,6 +45,14 @@ func Name(c *x509.Certificate) string {
 	return c.Subject.CommonName
 }
 
+// OwnAuthorityPrefix begins the common name of each CA that Arakoon creates.
+const OwnAuthorityPrefix = "Arakoon CA "
+
+// IsOwnAuthority reports whether Arakoon has created a CA.
+func IsOwnAuthority(ca *x509.Certificate) bool {
+	return strings.HasPrefix(ca.Subject.CommonName, OwnAuthorityPrefix)
+}
+
 // parsePEM parses the certificates in PEM data. It returns an error if there are none.
 func parsePEM(text []byte) (all []*x509.Certificate, err error) {
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {

@@ -15,6 +15,9 @@ type EtcdTLS struct {
 	// then follow etcd's rules: the certificate need not name the node, and ValidateService refuses a client
 	// without a certificate even if the client has a password.
 	ServicePaths certs.Paths
+	// EtcdIgnoresNames is set without --client-cert-auth. A certificate then identifies only users who were added
+	// with the arakoon command.
+	EtcdIgnoresNames bool
 	// Plaintext lists the addresses in Listen.Etcd and Listen.Metrics that use no TLS in spite of ServicePaths.
 	Plaintext []string
 	// PeerRule, if not nil, replaces the rule that the certificate of a peer must name that peer.

@@ -11,7 +11,9 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"golang.org/x/crypto/bcrypt"
 
+	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/transport"
@@ -21,8 +23,9 @@ import (
 // lifetime, the password is set again or the user is removed. A wrong password, an unknown user and a user
 // without a password get the same error after the same work.
 func (s *Server) Authenticate(ctx context.Context, r *pb.AuthenticateRequest) (*pb.AuthenticateResponse, error) {
-	if len(r.Name) > command.MaxUserNameBytes || len(r.Password) > command.MaxPasswordBytes {
-		s.logFailedLogin(callerOf(ctx), s.node.Policy(), r.Name)
+	name := auth.StoredName(r.Name)
+	if len(name) > command.MaxUserNameBytes || len(r.Password) > command.MaxPasswordBytes {
+		s.logFailedLogin(callerOf(ctx), s.node.Policy(), name)
 		return nil, rpctypes.ErrGRPCAuthFailed // such a request must not hold its memory in the queue
 	}
 	policy, err := s.currentPolicy(ctx)
@@ -32,26 +35,67 @@ func (s *Server) Authenticate(ctx context.Context, r *pb.AuthenticateRequest) (*
 	if policy.Open() {
 		return nil, rpctypes.ErrGRPCAuthNotEnabled
 	}
+	if hash := policy.IncompleteHash(name); hash != "" {
+		if policy, err = s.completePassword(ctx, r, hash); err != nil {
+			return nil, err
+		}
+	}
 	c := callerOf(ctx)
 	origin := c.conn.slot.Origin()
-	login, correct := s.passwords.checkReturning(policy, r.Name, r.Password, origin)
+	login, correct := s.passwords.checkReturning(policy, name, r.Password, origin)
 	if !correct {
-		correct, err = c.account.CheckPassword(ctx, func() (correct bool) {
-			c.conn.hashing.Add(1)
-			defer c.conn.hashing.Add(-1)
-			login, correct = s.passwords.check(policy, r.Name, r.Password, origin)
+		correct, err = c.hash(ctx, func() (correct bool) {
+			login, correct = s.passwords.check(policy, name, r.Password, origin)
 			return correct
 		})
 		if err != nil {
-			return nil, transport.AdmissionError(err)
+			return nil, err
 		}
 	}
 	if !correct {
-		s.logFailedLogin(c, policy, r.Name)
+		s.logFailedLogin(c, policy, name)
 		return nil, rpctypes.ErrGRPCAuthFailed
 	}
 	c.conn.openSession(login)
 	return &pb.AuthenticateResponse{Header: s.localHeader(ctx), Token: policy.Token(login, time.Now().UnixMilli())}, nil
+}
+
+// hash waits for the caller's turn to hash a password, and then calls compute, which reports whether the password is
+// correct.
+func (c *caller) hash(ctx context.Context, compute func() bool) (correct bool, err error) {
+	correct, err = c.account.CheckPassword(ctx, func() bool {
+		c.conn.hashing.Add(1)
+		defer c.conn.hashing.Add(-1)
+		return compute()
+	})
+	return correct, transport.AdmissionError(err)
+}
+
+// completePassword verifies the first login with a password of which the policy has only etcd's hash. It returns a
+// policy that has the complete hash, unless the password has been set again. See auth.Policy.IncompleteHash.
+func (s *Server) completePassword(ctx context.Context, r *pb.AuthenticateRequest, hash string) (*auth.Policy, error) {
+	name := auth.StoredName(r.Name)
+	call := command.AuthCall{Op: command.CompletePassword, User: r.Name, Bcrypt: hash}
+	correct, err := callerOf(ctx).hash(ctx, func() bool {
+		if s.node.Policy().IncompleteHash(name) != hash {
+			return true // another login came first, and the caller's own check follows
+		}
+		if bcrypt.CompareHashAndPassword([]byte(hash), []byte(r.Password)) == nil {
+			call.Hash = auth.CompleteHash(r.Password, hash)
+		}
+		return call.Hash != nil
+	})
+	if err == nil && !correct {
+		s.logFailedLogin(callerOf(ctx), s.node.Policy(), name)
+		return nil, rpctypes.ErrGRPCAuthFailed
+	}
+	if call.Hash != nil {
+		_, err = s.propose(ctx, replica.Request{Update: command.Encode(call), NeedsVersion: command.AuthCallSince})
+	}
+	if err != nil {
+		return nil, readError(err) // the login may be repeated
+	}
+	return s.currentPolicy(ctx)
 }
 
 func (s *Server) logFailedLogin(c *caller, policy *auth.Policy, name string) {
@@ -65,14 +109,13 @@ func (s *Server) logFailedLogin(c *caller, policy *auth.Policy, name string) {
 	s.warnings.Warn("refused a login of an unknown user", "remote", remote, "next", "compare the client's user name with arakoon user list")
 }
 
-// AuthStatus reports whether the cluster has users. Changes of users are not counted, so the
-// revision is always etcd's initial one.
+// AuthStatus reports whether access control is on.
 func (s *Server) AuthStatus(ctx context.Context, _ *pb.AuthStatusRequest) (*pb.AuthStatusResponse, error) {
 	policy, err := s.currentPolicy(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return &pb.AuthStatusResponse{Header: s.localHeader(ctx), Enabled: !policy.Open(), AuthRevision: 1}, nil
+	return &pb.AuthStatusResponse{Header: s.localHeader(ctx), Enabled: !policy.Open(), AuthRevision: policy.Revision()}, nil
 }
 
 // passwordCache remembers the last correct password of each user as a keyed hash, so that only the

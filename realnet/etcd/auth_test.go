@@ -283,7 +283,7 @@ func TestPasswords_AChangeDuringALargeRequestIsReportedAsAnInvalidToken(t *testi
 	require.ErrorIs(t, put.RecvMsg(new(pb.PutResponse)), rpctypes.ErrGRPCInvalidAuthToken)
 }
 
-func TestWatch_OnlyAChangeOfItsUsersRolesSchedulesAllWatchers(t *testing.T) {
+func TestWatch_OnlyAChangeOfItsUsersReadableKeysSchedulesAllWatchers(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, guard.Limits{})
 	c.addAlice()
@@ -293,7 +293,8 @@ func TestWatch_OnlyAChangeOfItsUsersRolesSchedulesAllWatchers(t *testing.T) {
 	defer view.Release()
 	account := port.cfg.Gate.Open("alice", &net.TCPAddr{}, func() bool { return true })
 	defer account.Close()
-	ws := &watchStream{server: port, caller: &caller{user: "alice"}, consumer: port.cfg.Watchers.Open(account), watchers: map[int64]*watcher{}}
+	ws := &watchStream{server: port, caller: &caller{user: "alice"}, consumer: port.cfg.Watchers.Open(account),
+		watchers: map[int64]*watcher{}}
 	defer ws.close()
 	require.Empty(t, ws.admit(newWatcher(watchAlicesKey), watchAlicesKey, view, view.MVCC()))
 	ws.consumer.PollSpans(1)
@@ -307,7 +308,8 @@ func TestWatch_OnlyAChangeOfItsUsersRolesSchedulesAllWatchers(t *testing.T) {
 	}
 	require.False(t, schedules(command.AddUser{Name: "bob"}))
 	require.False(t, schedules(command.SetToken{User: "alice"}))
-	require.True(t, schedules(command.GrantRole{User: "alice", Grant: command.Grant{Role: command.RoleRead, Prefix: "a/"}}))
+	require.False(t, schedules(command.GrantRole{User: "alice", Grant: command.Grant{Role: command.RoleRead, Prefix: "a/"}}))
+	require.True(t, schedules(command.GrantRole{User: "alice", Grant: command.Grant{Role: command.RoleRead, Prefix: "b/"}}))
 	require.True(t, schedules(command.RemoveUser{Name: "alice"}))
 }
 

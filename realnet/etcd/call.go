@@ -128,7 +128,11 @@ func (c *call) serve(ctx context.Context, desc grpc.StreamDesc) error {
 	if err := s.checkRole(served.ctx, &c.caller, c.method); err != nil {
 		return statusOf(err)
 	}
-	return s.explainLimit(&c.caller, s.clientError(c.method, s.serveInSession(served, c.method, desc)))
+	err := s.clientError(c.method, s.serveInSession(served, c.method, desc))
+	if errors.Is(err, rpctypes.ErrGRPCPermissionDenied) {
+		return s.denial(&c.caller, c.method)
+	}
+	return s.explainLimit(&c.caller, err)
 }
 
 // checkRole denies a call of a caller without a role before its request is received. The local

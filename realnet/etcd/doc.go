@@ -26,6 +26,7 @@
 //	listener.go, conn.go                     detection of the protocol, and connections
 //	admit.go, call.go                        the limits on concurrent calls, and the steps of every call
 //	identify.go, auth.go, session.go         tokens, password checks, and the logins of a connection
+//	users.go                                 the calls that manage users and roles
 //	kv.go, convert.go, errors.go             the KV service, and conversion of messages and errors
 //	store.go, node.go, reads.go              authorization and updates, event loop calls, linearizable reads
 //	watch.go, watchstream.go, watchround.go  single watchers, watch streams, and reading their events

@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/advice"
+	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/transport"
@@ -31,6 +33,10 @@ var (
 	errNoState        = status.Error(codes.Unavailable, "arakoon: this node cannot serve reads at the moment: try another node")
 	errBehind         = status.Error(codes.Unavailable, "arakoon: the request was not executed, because "+replica.ErrBehind.Error()+": try another node")
 	errRestoring      = status.Error(codes.Unavailable, "arakoon: "+mvcc.ErrRestoring.Error())
+
+	// errMustLogIn ends a watch stream when access control is turned on. Its client opens a new stream, for which it
+	// logs in if it has a password.
+	errMustLogIn = status.Error(codes.Unavailable, "arakoon: access control has been turned on: log in and watch again")
 
 	errOldVersion = status.Errorf(codes.FailedPrecondition,
 		"arakoon: a transaction may have only %d operations, because %v",
@@ -77,6 +83,21 @@ var storeErrors = map[command.Code]error{
 	command.CodeMaxConnections: rpctypes.ErrGRPCRequestTooManyRequests,
 }
 
+// authErrors maps the errors of the Auth service to gRPC status errors.
+var authErrors = map[command.Error]error{
+	*auth.ErrUserEmpty:            rpctypes.ErrGRPCUserEmpty,
+	*auth.ErrUserExists:           rpctypes.ErrGRPCUserAlreadyExist,
+	*auth.ErrUserNotFound:         rpctypes.ErrGRPCUserNotFound,
+	*auth.ErrRoleEmpty:            rpctypes.ErrGRPCRoleEmpty,
+	*auth.ErrRoleExists:           rpctypes.ErrGRPCRoleAlreadyExist,
+	*auth.ErrRoleNotFound:         rpctypes.ErrGRPCRoleNotFound,
+	*auth.ErrRoleNotGranted:       rpctypes.ErrGRPCRoleNotGranted,
+	*auth.ErrPermissionNotGranted: rpctypes.ErrGRPCPermissionNotGranted,
+	*auth.ErrNoRootUser:           rpctypes.ErrGRPCRootUserNotExist,
+	*auth.ErrNoRootRole:           rpctypes.ErrGRPCRootRoleNotExist,
+	*auth.ErrInvalidChange:        rpctypes.ErrGRPCInvalidAuthMgmt,
+}
+
 // statusOf converts err to the gRPC status error that is returned to the client.
 func statusOf(err error) error {
 	if _, isStatus := status.FromError(err); isStatus {
@@ -87,8 +108,10 @@ func statusOf(err error) error {
 			return e.etcd
 		}
 	}
-	if e, ok := errors.AsType[*command.Error](err); ok && storeErrors[e.Code] != nil {
-		return storeErrors[e.Code]
+	if e, ok := errors.AsType[*command.Error](err); ok {
+		if etcd := cmp.Or(authErrors[*e], storeErrors[e.Code]); etcd != nil {
+			return etcd
+		}
 	}
 	if _, ok := errors.AsType[mvcc.Error](err); ok {
 		return status.Error(codes.InvalidArgument, "arakoon: "+err.Error())

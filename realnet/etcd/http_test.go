@@ -208,7 +208,7 @@ func testGatewayErrors(t *testing.T, c *cluster) {
 		{"/v3/kv/range", `{"key":"` + strings.Repeat("!", 100_000) + `"}`, `^400 .*invalid value.{1,300}$`},
 		{"/v3/kv/put", `{"key":"aw==","lease":77}`, `^404 .*requested lease not found`},
 		{"/v3/lease/keepalive", `{"ID":77} {"ID":78} {"ID":`, `^200 .*"77"}}\n.*"78"}}\n$`},
-		{"/v3/auth/role/list", `{}`, `^501 `},
+		{"/v3/maintenance/downgrade", `{}`, `^501 `},
 		{"/v3/nothing", `{}`, `^404 .*Not Found`},
 	} {
 		require.Regexp(t, call[2], w.post(call[0], call[1]))

@@ -25,9 +25,19 @@ import (
 // newCaller returns the caller of a new call, as far as the local policy can identify it. It does not
 // block.
 func (c *conn) newCaller(ctx context.Context) caller {
-	call := caller{conn: c, user: c.user, account: c.account, token: tokenOf(ctx)}
-	call.joinSession(c.server.node.Policy())
+	policy := c.server.node.Policy()
+	call := caller{conn: c, user: c.userIn(policy), account: c.account, token: tokenOf(ctx)}
+	call.joinSession(policy)
 	return call
+}
+
+// userIn returns the user of the calls without a token. An open policy may be stale, so it does not show that a
+// certificate which etcd would ignore can be used.
+func (c *conn) userIn(policy *auth.Policy) string {
+	if c.ignoredByEtcd && (policy.Open() || policy.AddedThroughEtcd(c.user)) {
+		return command.Anonymous
+	}
+	return c.user
 }
 
 // tokenOf returns the token in the metadata of a call, or nil if the call has none.
@@ -74,7 +84,7 @@ func (s *Server) identify(ctx context.Context, method string) error {
 	if c.session != nil || method == pb.Auth_Authenticate_FullMethodName || strings.HasPrefix(method, healthService) {
 		return nil
 	}
-	if c.token == nil {
+	if c.token == nil && (c.user == c.conn.user || !s.node.PolicyPending()) {
 		refusal := c.checkCredentials(s.node.Policy(), method)
 		if refusal == nil || c.conn.unidentified {
 			return refusal
@@ -84,6 +94,7 @@ func (s *Server) identify(ctx context.Context, method string) error {
 	if err != nil {
 		return err
 	}
+	c.user = c.conn.userIn(policy)
 	c.joinSession(policy)
 	if c.session != nil {
 		return nil
@@ -92,13 +103,15 @@ func (s *Server) identify(ctx context.Context, method string) error {
 }
 
 // checkCredentials returns the error for a caller that has no valid token, or nil if the caller may
-// continue as the user of its connection. Like etcd, a cluster without users ignores tokens.
+// continue as the user of its connection. Like etcd, a cluster ignores tokens while access control is off.
 func (c *caller) checkCredentials(policy *auth.Policy, method string) error {
 	switch {
 	case c.token != nil && !policy.Open():
 		return rpctypes.ErrGRPCInvalidAuthToken
 	case c.conn.unidentified:
 		return rpctypes.ErrGRPCUserEmpty
+	case c.conn.ignoredByEtcd && !policy.Open() && !policy.HasUser(c.user) && needsRole(method):
+		return rpctypes.ErrGRPCUserEmpty // a client that has a password then logs in
 	case c.user != command.Anonymous || policy.Open() || policy.HasUser(command.Anonymous) || needsNoUser(method):
 		return nil
 	default:
@@ -106,7 +119,8 @@ func (c *caller) checkCredentials(policy *auth.Policy, method string) error {
 	}
 }
 
-// denial returns the error for a caller without a role, according to the local policy.
+// denial returns the error for a caller that has been denied, according to the local policy. Access control may have
+// been turned on since the call began, and the client must then be made to log in.
 func (s *Server) denial(c *caller, method string) error {
 	if c.session != nil {
 		return rpctypes.ErrGRPCPermissionDenied

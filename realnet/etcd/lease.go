@@ -115,7 +115,7 @@ func (s *Server) consult(ctx context.Context, queries []*leaseQuery, keepAlive b
 // authorized to use a lease, because otherwise any user could keep another user's lock alive indefinitely.
 func (s *Server) submitLeaseQueries(ctx context.Context, queries []*leaseQuery, keepAlive, serializable bool) (err error) {
 	var view *kvstore.View
-	if !serializable || !s.node.Policy().Open() || s.node.PolicyPending() {
+	if !serializable || s.node.Policy() != nil || s.node.PolicyPending() {
 		view, err = s.view(ctx, serializable)
 		if err != nil {
 			return err

@@ -116,15 +116,15 @@ func (s *Server) changeMembers(
 // authorizeMemberChange applies the rules of the admin port, with the current users and roles.
 func (s *Server) authorizeMemberChange(ctx context.Context) error {
 	policy, err := s.currentPolicy(ctx)
-	switch user := callerOf(ctx).user; {
+	switch c := callerOf(ctx); {
 	case err != nil:
 		return err
-	case policy.Open() && s.node.PolicyPending(): // the first user of a new cluster may be about to be added
+	case policy == nil && s.node.PolicyPending(): // the first user of a new cluster may be about to be added
 		return errStarting
-	case user == command.Anonymous && (s.cfg.AdminNeedsIdentity || !policy.Open()):
+	case c.session == nil && c.conn.user == command.Anonymous && s.cfg.AdminNeedsIdentity:
 		return rpctypes.ErrGRPCPermissionDenied
 	default:
-		return policy.Require(user, command.Grant{Role: command.RoleAdmin})
+		return policy.Require(c.user, command.Grant{Role: command.RoleAdmin})
 	}
 }
 

@@ -25,6 +25,7 @@ type Server struct {
 	pb.UnimplementedClusterServer
 	pb.UnimplementedMaintenanceServer
 	pb.UnimplementedAuthServer
+
 	lockpb.UnimplementedLockServer
 	electionpb.UnimplementedElectionServer
 

@@ -202,17 +202,34 @@ func (s *Server) update(ctx context.Context, request mvcc.Request) (mvcc.Result,
 	if err != nil {
 		return mvcc.Result{}, err
 	}
-	c := callerOf(ctx)
-	var update command.Update = command.MVCCUpdate{Request: mvcc.Encode(request)}
-	if c.session == nil {
-		update = command.Sign(update, c.user, tlslistener.Describe(c.conn.Conn).Certificate, s.node.Status().Protocol.Version)
-	} else {
-		update = command.UpdateAs{User: c.user, Update: update, Password: password}
-	}
+	update := s.sign(ctx, command.MVCCUpdate{Request: mvcc.Encode(request)}, password)
 	encoded := command.Encode(update)
-	proposal := replica.Request{Update: encoded, Err: s.node.Validate(encoded),
-		NeedsVersion: max(mvcc.NeedsVersion(request), command.NeedsVersion(update))}
-	proposal.Demand = kvstore.MVCCDemandOf(estimate, len(encoded))
+	applied, err := s.propose(ctx, replica.Request{Update: encoded, Demand: kvstore.MVCCDemandOf(estimate, len(encoded)),
+		NeedsVersion: max(mvcc.NeedsVersion(request), command.NeedsVersion(update))})
+	if err != nil {
+		return mvcc.Result{}, err
+	}
+	result := applied.(mvcc.Result)
+	if err := callerOf(ctx).settleResult(resultMemory(result)); err != nil {
+		return mvcc.Result{}, err
+	}
+	return result, result.Err()
+}
+
+// sign wraps an update with the caller's name and credential. password is the result of authorize.
+func (s *Server) sign(ctx context.Context, u command.Update, password command.Fingerprints) command.Update {
+	c := callerOf(ctx)
+	if c.session != nil {
+		return command.UpdateAs{User: c.user, Update: u, Password: password}
+	}
+	return command.Sign(u, c.user, tlslistener.Describe(c.conn.Conn).Certificate, s.node.Status().Protocol.Version)
+}
+
+// propose submits an update at the caller's expense, and waits until this node has applied it. It returns a
+// command.Result that reports a failure as an error.
+func (s *Server) propose(ctx context.Context, proposal replica.Request) (result any, err error) {
+	c := callerOf(ctx)
+	proposal.Err = s.node.Validate(proposal.Update)
 	proposal.Demand.Client = c.account.Client()
 	proposal.Demand.Conn = c.account.ID()
 	var forwarded *replica.Forwarded // accessed only on the event loop
@@ -230,21 +247,15 @@ func (s *Server) update(ctx context.Context, request mvcc.Request) (mvcc.Result,
 	}
 	if err != nil {
 		s.failedUpdates.Add(1)
-		return mvcc.Result{}, err
+		return nil, err
 	}
-	result, err := kvstore.MVCCResultOf(a.Result)
+	_, err = kvstore.MVCCResultOf(a.Result)
 	// A denied update had no effect, so the client may repeat it after a new login. The result comes from this
 	// node's store, whose policy therefore includes every change of the password that precedes the update.
 	if err != nil && errors.Is(statusOf(err), rpctypes.ErrGRPCPermissionDenied) && !c.session.validIn(s.node.Policy()) {
-		return result, rpctypes.ErrGRPCInvalidAuthToken
+		return nil, rpctypes.ErrGRPCInvalidAuthToken
 	}
-	if err != nil {
-		return result, err
-	}
-	if err := c.settleResult(resultMemory(result)); err != nil {
-		return mvcc.Result{}, err
-	}
-	return result, result.Err()
+	return a.Result, err
 }
 
 // estimate predicts the cost of an update from the local state. It also waits for the memory that the result

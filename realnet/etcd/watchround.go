@@ -298,7 +298,7 @@ func (ws *watchStream) commit(r *round) (responses []*pb.WatchResponse) {
 	r.reads = nil
 	// Any user can change the policy by replacing its own token. That must not cost a read for every
 	// watcher of the other users.
-	if !r.policy.SameRoles(ws.policy, ws.caller.user) {
+	if !r.policy.SameReads(ws.policy, ws.caller.user) {
 		ws.scheduleAll()
 	}
 	ws.policy = r.policy

@@ -127,6 +127,8 @@ func (ws *watchStream) check() error {
 		return errNoState
 	case !ws.caller.session.validIn(s.node.Policy()):
 		return rpctypes.ErrGRPCInvalidAuthToken
+	case ws.caller.session == nil && ws.caller.checkCredentials(s.node.Policy(), pb.Watch_Watch_FullMethodName) != nil:
+		return errMustLogIn
 	case !s.followsMaster() && requiresMaster(ws.ctx):
 		return rpctypes.ErrGRPCNoLeader
 	}

@@ -47,8 +47,10 @@ func (s *Server) Policy() *auth.Policy { return s.store.Policy() }
 // During that time, Policy may be stale and may even predate the creation of the first user. It also
 // reports true until Config.InitialAdmin has been added, so that a new cluster is never open.
 func (s *Server) PolicyPending() bool {
-	return s.protection.service != nil && s.monitor.starting.Load() || s.cfg.InitialAdmin != "" && s.Policy().Open()
+	return s.protection.service != nil && s.monitor.starting.Load() || s.awaitsInitialAdmin()
 }
+
+func (s *Server) awaitsInitialAdmin() bool { return s.cfg.InitialAdmin != "" && s.Policy() == nil }
 
 // Protection describes the node's TLS configuration and any ways in which the node is unprotected.
 func (s *Server) Protection() clusterinfo.Protection {

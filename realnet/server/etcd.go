@@ -24,9 +24,7 @@ func (s *Server) startEtcd(ls *listeners, audit *guard.Audit) {
 	s.etcdStarting.Add(1)
 	defer s.etcdStarting.Done()
 	c := &s.cfg
-	if c.tokens == nil {
-		c.tokens = backend.NewTokens(c.EtcdTokenTTL)
-	}
+
 	var shared backend.Native
 	if c.sharesClientPort() {
 		shared = native.SharedPort{Server: s.native, NeedsCertificate: c.TLS.ValidateService}

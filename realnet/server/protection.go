@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"sync/atomic"
@@ -139,6 +140,7 @@ func (p *protection) wrap(ls *listeners, clients *guard.Slots, gate *guard.Gate,
 		c.Files = cmp.Or(c.Files, p.service)
 		c.IsNode = func(id certs.Identity) bool { return p.isNode(c.Name, id) }
 		c.CPU = cpu
+		c.EtcdIgnoresNames = t.EtcdIgnoresNames
 		c.Trusts = gate.Knows
 		c.Limits = p.cfg.Limits
 		c.Log = p.cfg.Log
@@ -242,16 +244,30 @@ func (p *protection) checkRevoked(port string, conn *tlslistener.Conn, policy *a
 	}
 }
 
-// authorities returns the fingerprints of the names of the trusted CAs.
-func (p *protection) authorities() (names command.Fingerprints) {
+// usedCertificates returns the certificates with which clients have connected to any port.
+func (p *protection) usedCertificates() (used []tlslistener.UsedCertificate) {
+	for _, name := range slices.Sorted(maps.Keys(p.ports)) {
+		used = append(used, p.ports[name].UsedCertificates()...)
+	}
+	return used
+}
+
+// authorities returns the values for command.Authenticated.Authorities and Time.
+//
+// Arakoon's own CA renews a certificate with its old key, even if that has been revoked, and the command that replaces a
+// key also pins it. A revocation then needs no time, after which it would accept any key that no node has seen.
+func (p *protection) authorities() (names command.Fingerprints, now int64) {
 	if p.service == nil {
-		return ""
+		return "", 0
 	}
 	b, _ := p.service.Last()
 	for _, ca := range b.Authorities {
 		names += command.FingerprintsOf(ca.RawSubject)
 	}
-	return names
+	if slices.ContainsFunc(b.Authorities, certs.IsOwnAuthority) {
+		return names, 0
+	}
+	return names, time.Now().Unix()
 }
 
 // peerDialer returns the dialer for connections to the messaging ports of other nodes.
@@ -372,7 +388,9 @@ const (
 	warnTLSOptional        = "tls_optional is on: plaintext connections are accepted, even from nodes. Next, once no plaintext connections remain: remove that option"
 	warnPlaintextPasswords = "passwords are accepted without TLS: anyone who can observe the network can read them, and the tokens that replace them. Next: enable TLS, then set new passwords"
 	warnNoUsers            = "the cluster has no users: anyone who connects can read, write and administer it. Next: connect with a client certificate and run arakoon user add NAME, with the name in that certificate"
-	warnNoUsersWithTLS     = "the cluster has no users: anyone with a certificate can read, write and administer it. Next: arakoon user add NAME, with the name in your own certificate"
+	warnNotEnforced        = "the cluster has users, but access control is off: every client that can connect can read, " +
+		"write and administer it. Next: etcdctl auth enable"
+	warnNoUsersWithTLS = "the cluster has no users: anyone with a certificate can read, write and administer it. Next: arakoon user add NAME, with the name in your own certificate"
 )
 
 // unencrypted returns a warning if the node allows plaintext client or peer traffic, and ""
@@ -402,15 +420,19 @@ func (p *protection) hasExposedURL() bool {
 
 // exposesPasswords reports whether clients can send a valid password without TLS.
 func (p *protection) exposesPasswords(policy *auth.Policy) bool {
-	return (!p.cfg.TLS.Service || p.cfg.TLS.Optional || p.hasExposedURL()) && policy.HasPasswords()
+	return (!p.cfg.TLS.Service || p.cfg.TLS.Optional || p.hasExposedURL()) && policy.HasPasswords() && !policy.Open()
 }
 
-// withoutUsers returns the warning for a cluster that has no users.
-func (p *protection) withoutUsers() string {
-	if t := &p.cfg.TLS; t.ValidateService && !t.Optional && len(t.Plaintext) == 0 {
+// whileOpen returns the warning for a cluster whose policy is open.
+func (p *protection) whileOpen(policy *auth.Policy) string {
+	switch t := &p.cfg.TLS; {
+	case policy.Len() > 0:
+		return warnNotEnforced
+	case t.ValidateService && !t.Optional && len(t.Plaintext) == 0:
 		return warnNoUsersWithTLS
+	default:
+		return warnNoUsers
 	}
-	return warnNoUsers
 }
 
 // describe returns the security status reported to clients and operators. pending is Server.PolicyPending.
@@ -426,18 +448,18 @@ func (p *protection) describe(policy *auth.Policy, pending bool) clusterinfo.Pro
 	if p.exposesPasswords(policy) {
 		d.Open = append(d.Open, warnPlaintextPasswords)
 	}
-	if open && p.service != nil && !pending {
-		d.Open = append(d.Open, p.withoutUsers())
+	if open && (p.service != nil || policy.Len() > 0) && !pending {
+		d.Open = append(d.Open, p.whileOpen(policy))
 	}
 	if st := p.certificate.Load(); st != nil {
 		d.Certificate = &st.Certificate
 		d.Warnings = append(d.Warnings, st.problems...)
 	}
+	for _, used := range p.usedCertificates() {
+		d.UsedCertificates = append(d.UsedCertificates, used.Digest)
+	}
 	for _, name := range []string{"client", "messaging", "admin", "etcd"} {
 		port := p.ports[name]
-		if port != nil {
-			d.UsedCertificates = append(d.UsedCertificates, port.UsedCertificates()...)
-		}
 		if port != nil && p.cfg.TLS.Optional && (name != "admin" || p.cfg.TLS.Admin) {
 			d.Plaintext = appendPlaintextUse(d.Plaintext, name, port.Stats())
 		}

@@ -1,11 +1,15 @@
 package server
 
 import (
+	"context"
 	"log/slog"
 	"reflect"
 	"slices"
 	"time"
 
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 )
 
@@ -14,7 +18,7 @@ import (
 type protectionLog struct {
 	log         *slog.Logger
 	certificate certificateState
-	open        bool // true if the cluster was last logged as having no users
+	open        bool // true if the cluster was last logged as having no access control
 	exposed     bool // true if the node was last logged as accepting passwords without TLS
 }
 
@@ -35,10 +39,11 @@ func (s *Server) watchProtection() {
 		if p.service != nil {
 			p.inspectFiles()
 			l.noteCertificate(p.certificate.Load())
+			s.reportRevokedKey()
 		}
 		// Wait until the node has caught up, because unapplied entries may create users.
 		if st := s.Status(); st.Master != "" && st.Applied >= st.HighestKnownCommit {
-			l.noteUsers(s.Policy().Open() && s.cfg.InitialAdmin == "", p.withoutUsers())
+			l.noteUsers(s.Policy().Open() && !s.awaitsInitialAdmin(), p.whileOpen(s.Policy()))
 			l.notePasswords(p.exposesPasswords(s.Policy()))
 		}
 		select {
@@ -46,6 +51,29 @@ func (s *Server) watchProtection() {
 		case <-s.done:
 			return
 		}
+	}
+}
+
+// reportRevokedKey records in the log one of the revoked keys that only this node may know. It waits for the outcome,
+// and the next call repeats a proposal that has failed.
+func (s *Server) reportRevokedKey() {
+	policy := s.Policy()
+	for _, used := range s.protection.usedCertificates() {
+		if time.Now().After(used.Expires) || !policy.LacksRevokedKey(used.Name, used.Certificate) {
+			continue
+		}
+		call := command.AuthCall{Op: command.RevokeKey, User: used.Name, Hash: []byte(used.Key)}
+		if _, err := policy.Apply(command.Anonymous, call); err != nil {
+			continue // the policy is full
+		}
+		_ = s.Await(context.Background(), func(done func(error)) {
+			request := replica.Request{Update: command.Encode(call), NeedsVersion: command.AuthCallSince}
+			request.Tag = func(r replica.Response) { done(r.Err) }
+			if err := s.host.Do(func(r *replica.Replica, _ core.Time) { r.Forward(request) }); err != nil {
+				done(err)
+			}
+		})
+		return
 	}
 }
 

@@ -269,17 +269,20 @@ func (s *Server) startServices(ls *listeners) {
 	c := &s.cfg
 	audit := guard.NewAudit(c.Log)
 	s.watchers = watchers.New(s)
+	if c.tokens == nil {
+		c.tokens = backend.NewTokens(c.EtcdTokenTTL)
+	}
 	s.native = native.New(native.Config{
 		ClusterID: c.ClusterID, Name: c.Name, Settings: c.Settings, NodeSettings: c.NodeSettings,
 		Encrypted: c.TLS.Service, Authorities: s.protection.authorities, Witness: c.Nodes[c.self()].Witness,
 		Functions: c.Functions, Limits: c.Limits, Log: c.logOf(LogClients), Audit: audit,
-		Gate: s.gate, Watchers: s.watchers, Slots: s.slots,
+		Gate: s.gate, Watchers: s.watchers, Slots: s.slots, Tokens: c.tokens,
 		Singleton: s.singleton, Members: func() clusterinfo.Membership { return s.admin.Membership() },
 	}, s, ls.client)
 	s.admin = admin.New(admin.Config{
 		ClusterID: c.ClusterID, Name: c.Name, Settings: c.Settings, NodeSettings: c.NodeSettings,
 		Release: c.Release, Nodes: c.Nodes, LiveWithin: 3 * host.IdleInterval, Limits: c.Limits,
-		Log: c.logOf(LogServer), Audit: audit, Events: c.events,
+		Log: c.logOf(LogServer), Audit: audit, Events: c.events, Tokens: c.tokens,
 		Dialer: s.protection.clientDialer(), Gate: s.gate, ClientSlots: s.slots,
 		Rules: s.protection.adminRules(), TLSPorts: s.protection.ports, EtcdStats: s.etcdStats(ls.etcd),
 	}, s, s.peers, s.native)

@@ -20,9 +20,11 @@ func decodeUserChange(payload []byte) (command.Update, error) {
 	const maxBytes = 4 << 10 // enough for the longest user name and prefix
 	if len(payload) <= maxBytes {
 		u, _ := command.Decode(payload) // u is nil if decoding fails
-		_, forged := u.(command.Authenticated)
-		if change, ok := u.(command.UserChange); ok && !forged {
+		switch change := u.(type) {
+		case command.Authenticated, command.AuthCall: // only a node creates these
+		case command.UserChange:
 			return change, nil
+		default:
 		}
 	}
 	return nil, &ProtocolError{Reason: "CHANGE_USER payload is not a valid user change",

@@ -35,6 +35,7 @@ func (s *settings) translateTLS(cfg *config.Config, hostname string) {
 		ValidateService: encrypted && clients.CA != "",
 		EtcdTLS:         config.EtcdTLS{ServicePaths: clients, ServiceClientPaths: s.clientFiles("", clients)},
 	}
+	cfg.TLS.EtcdIgnoresNames = !s.changed("client-cert-auth")
 	for _, e := range slices.Concat(clientURLs, metricsURLs) {
 		if !e.encrypted() {
 			cfg.TLS.Plaintext = append(cfg.TLS.Plaintext, e.address())

@@ -23,6 +23,7 @@ var thirdParty = []struct{ dir, module, reason string }{
 	{etcdPort, "go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb", "the messages of the Lock service"},
 	{etcdPort, "go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb", "those of the Election service"},
 	{etcdPort, "github.com/grpc-ecosystem/grpc-gateway/v2/runtime", "the runtime of etcd's generated JSON gateway"},
+		{etcdPort, "golang.org/x/crypto/bcrypt", "etcd's hashes of passwords"},
 	{etcdPort, "github.com/gorilla/websocket", "the WebSocket protocol of the JSON gateway"},
 	{etcdPort + "/internal/h2", "golang.org/x/net/http2", "parsing HTTP/2 frames and compressing headers"},
 	{etcdPort, "google.golang.org/grpc", "the transport protocol of etcd clients"},

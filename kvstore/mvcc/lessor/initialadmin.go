@@ -2,8 +2,8 @@ package lessor
 
 import "github.com/openvstorage/arakoon-go/kvstore/command"
 
-// AddInitialAdmin makes the master add the named user if there are no users. As the first user, it
-// gets the admin role on all keys.
+// AddInitialAdmin makes the master add the named user if there have never been users. As the first
+// user, it gets the admin role on all keys.
 //
 // The master proposes the same update as that user would. The update has no effect if it is applied
 // after another user has been added.

@@ -29,7 +29,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/realnet/certs"
@@ -39,14 +38,9 @@ import (
 // caName is the base name of the CA's certificate and key files.
 const caName = "ca"
 
-// signerPrefix begins the common name of every CA that this package creates.
-const signerPrefix = "Arakoon CA "
-
 // isForeign reports whether another tool, such as kubeadm, has created a CA. That tool and its other
 // users depend on the files of the CA, so they must not be rewritten.
-func isForeign(ca *x509.Certificate) bool {
-	return !strings.HasPrefix(ca.Subject.CommonName, signerPrefix)
-}
+func isForeign(ca *x509.Certificate) bool { return !certs.IsOwnAuthority(ca) }
 
 // DefaultDays is the default validity period of certificates, in days.
 const DefaultDays = 730
@@ -146,7 +140,7 @@ func (a *Authority) addSigner(end time.Time) (err error) {
 	if a.key, err = ecdsa.GenerateKey(elliptic.P256(), rand.Reader); err != nil {
 		return err
 	}
-	template := &x509.Certificate{Subject: pkix.Name{CommonName: signerPrefix + rand.Text()[:8]},
+	template := &x509.Certificate{Subject: pkix.Name{CommonName: certs.OwnAuthorityPrefix + rand.Text()[:8]},
 		IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign}
 	if a.signer, err = a.sign(template, template, a.key.Public(), end); err != nil {
 		return err

@@ -1,6 +1,7 @@
 package backend
 
 import (
+	"crypto/sha256"
 	"sync"
 	"time"
 
@@ -26,4 +27,17 @@ func (t *Tokens) Use(user string, issued int64) bool {
 	defer t.mu.Unlock()
 	now := time.Now()
 	return t.uses.Use(user, issued, now.UnixMilli(), now.Sub(t.start))
+}
+
+// Identify returns the user of a token on the client port or the admin port, or "" if policy does not accept the token.
+// isLogin reports whether the token has the form that a login on the etcd port returns.
+func (t *Tokens) Identify(policy *auth.Policy, token string) (user string, isLogin bool) {
+	if user, found := policy.UserOfToken(sha256.Sum256([]byte(token))); found {
+		return user, false
+	}
+	login, issued, accepted := policy.LoginOf(token)
+	if accepted && t.Use(login.User, issued) {
+		return login.User, true
+	}
+	return "", login.User != ""
 }

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
@@ -19,6 +20,8 @@ type Conn struct {
 	Identity  certs.Identity
 	// Certificate holds the fingerprints of Identity, if that is verified.
 	Certificate command.Certificate
+	// IgnoredByEtcd is true if the certificate is verified, but etcd would not take a user's name from it.
+	IgnoredByEtcd bool
 	// Unverified is the reason why the client's certificate failed verification. It is nil if the
 	// certificate is valid or the client presented none.
 	Unverified error
@@ -36,6 +39,17 @@ func Describe(nc net.Conn) *Conn {
 		return c
 	}
 	return &Conn{Conn: nc}
+}
+
+// User returns the user that the certificate identifies under a policy, or command.Anonymous.
+//
+// etcd may admit a client with a certificate and still demand a password. That certificate must not identify a user
+// who comes from etcd, or its holder would gain the user's rights through a conversion.
+func (c *Conn) User(policy *auth.Policy) string {
+	if c.IgnoredByEtcd && !policy.Open() && policy.AddedThroughEtcd(c.Identity.Name) {
+		return command.Anonymous
+	}
+	return command.UserNamed(c.Identity.Name)
 }
 
 // NetConn returns the underlying connection so that socket options can be set. Data written to it

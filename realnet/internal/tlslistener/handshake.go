@@ -88,6 +88,8 @@ func (p *Port) serverConfig(b *certs.Bundle, conn *Conn) *tls.Config {
 		if id := conn.Identity; id.Verified {
 			conn.Certificate.Key = command.FingerprintsOf(id.Leaf.RawSubjectPublicKeyInfo)
 			conn.Certificate.Issuers = command.FingerprintsOf(id.Issuers...)
+			conn.Certificate.Issued = id.Leaf.NotBefore.Unix()
+			conn.IgnoredByEtcd = p.cfg.EtcdIgnoresNames || id.Leaf.Subject.CommonName == ""
 		}
 		if err := conn.CheckRevoked(); err != nil {
 			return err

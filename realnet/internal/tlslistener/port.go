@@ -25,9 +25,11 @@ type Config struct {
 	// AllowNoCertificate makes a Mutual port admit a client that presents no certificate at all. The
 	// port's protocol must then authenticate the client.
 	AllowNoCertificate bool
-	AllowPlaintext     bool   // also accept connections without TLS
-	Optional           bool   // like AllowPlaintext, but logs a warning (used while migrating to TLS)
-	Refusal            []byte // response to refused plaintext connections, in the port's own protocol
+	// EtcdIgnoresNames sets Conn.IgnoredByEtcd for all certificates, instead of only those without a common name.
+	EtcdIgnoresNames bool
+	AllowPlaintext   bool   // also accept connections without TLS
+	Optional         bool   // like AllowPlaintext, but logs a warning (used while migrating to TLS)
+	Refusal          []byte // response to refused plaintext connections, in the port's own protocol
 	// OtherRefusals replaces Refusal for the port's other protocols, by the first byte of a connection.
 	OtherRefusals map[byte][]byte
 	// NextProtocols lists the protocols offered through ALPN. gRPC clients require "h2".

@@ -4,21 +4,32 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
+
+	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
 // verifiedConns holds the open connections that were authenticated with a certificate.
 type verifiedConns struct {
 	mu   sync.Mutex
 	open map[*Conn]struct{}
-	used []string // see UsedCertificates, oldest first
+	used []UsedCertificate // oldest first
+}
+
+// UsedCertificate describes a certificate with which a client has connected.
+type UsedCertificate struct {
+	command.Certificate
+	Name    string
+	Digest  string // see certs.Digest
+	Expires time.Time
 }
 
 // maxUsedCertificates limits the memory for UsedCertificates, and the size of the reports that contain them.
 const maxUsedCertificates = 1000
 
-// UsedCertificates returns the certs.Digest of each certificate with which a client has connected. Beyond
-// maxUsedCertificates, the oldest are omitted.
-func (p *Port) UsedCertificates() []string {
+// UsedCertificates returns the certificates with which clients have connected. Beyond maxUsedCertificates, the oldest
+// are omitted.
+func (p *Port) UsedCertificates() []UsedCertificate {
 	p.verified.mu.Lock()
 	defer p.verified.mu.Unlock()
 	return slices.Clone(p.verified.used)
@@ -59,9 +70,11 @@ func (p *Port) track(c *Conn) bool {
 		verified.open = map[*Conn]struct{}{}
 	}
 	verified.open[c] = struct{}{}
-	if !slices.Contains(verified.used, c.Identity.Digest) {
+	id := &c.Identity
+	if !slices.ContainsFunc(verified.used, func(u UsedCertificate) bool { return u.Digest == id.Digest }) {
 		excess := max(0, len(verified.used)+1-maxUsedCertificates)
-		verified.used = append(verified.used[excess:], c.Identity.Digest)
+		verified.used = append(verified.used[excess:],
+			UsedCertificate{Certificate: c.Certificate, Name: id.Name, Digest: id.Digest, Expires: id.Leaf.NotAfter})
 	}
 	c.onClose = func() {
 		verified.mu.Lock()

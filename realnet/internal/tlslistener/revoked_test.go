@@ -1,6 +1,7 @@
 package tlslistener
 
 import (
+	"crypto/x509"
 	"net"
 	"strconv"
 	"testing"
@@ -22,8 +23,8 @@ func TestConn_WritesNothingBetweenARevocationAndItsClosing(t *testing.T) {
 func TestAPortRemembersOnlyTheNewestCertificates(t *testing.T) {
 	var p Port
 	for i := range 2 * (maxUsedCertificates + 1) { // each certificate connects twice
-		p.track(&Conn{Identity: certs.Identity{Verified: true, Digest: strconv.Itoa(i / 2)}})
+		p.track(&Conn{Identity: certs.Identity{Verified: true, Digest: strconv.Itoa(i / 2), Leaf: &x509.Certificate{}}})
 	}
 	require.Len(t, p.UsedCertificates(), maxUsedCertificates)
-	require.Equal(t, []string{"1", "2"}, p.UsedCertificates()[:2])
+	require.Equal(t, []UsedCertificate{{Digest: "1"}, {Digest: "2"}}, p.UsedCertificates()[:2])
 }

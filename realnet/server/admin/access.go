@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"net/http"
@@ -45,7 +44,7 @@ var (
 // authentication fails, identify returns command.Anonymous and an error.
 func (s *Server) identify(r *http.Request) (string, error) {
 	if token, sent := tokenOf(r); sent {
-		if user, ok := s.backend.Policy().UserOfToken(sha256.Sum256([]byte(token))); ok {
+		if user, _ := s.cfg.Tokens.Identify(s.backend.Policy(), token); user != "" {
 			return user, nil
 		}
 		return command.Anonymous, errUnknownToken
@@ -56,7 +55,7 @@ func (s *Server) identify(r *http.Request) (string, error) {
 	case !c.Identity.Verified:
 		return command.Anonymous, errNoIdentity
 	default:
-		return command.UserNamed(c.Identity.Name), nil
+		return c.User(s.backend.Policy()), nil
 	}
 }
 

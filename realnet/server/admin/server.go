@@ -46,6 +46,7 @@ type Config struct {
 	Events      *Events                      // shown on the status page, or nil
 	Log         *slog.Logger
 	Audit       *guard.Audit
+	Tokens      *backend.Tokens
 }
 
 // Server reports the status of one node. After Start, it also serves the status over HTTP and

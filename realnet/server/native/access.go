@@ -20,6 +20,9 @@ func (s *session) signUpdate(u command.Update) command.Update {
 	if s.user == command.Anonymous {
 		return u // avoids copying the status
 	}
+	if s.userToken != nil && s.userToken.password != "" {
+		return command.UpdateAs{User: s.user, Update: u, Password: s.userToken.password}
+	}
 	return command.Sign(u, s.user, tlslistener.Describe(s.nc).Certificate, s.server.backend.Status().Protocol.Version)
 }
 
@@ -65,14 +68,21 @@ func (s *session) prepareUserChange(u command.Update) (command.Update, error) {
 	if err := cmp.Or(s.checkFirstUser(u), s.awaitTurnToChangeUsers()); err != nil {
 		return nil, err
 	}
-	wrapped := command.Authenticated{UserChange: change, Certificate: tlslistener.Describe(s.nc).Certificate}
-	// The caller's intermediate CAs are included, because a later root may sign them again.
-	wrapped.Authorities = s.server.cfg.Authorities().Union(wrapped.Certificate.Issuers)
-	if s.userToken != nil && s.user != command.Anonymous {
-		wrapped.TokenHash = s.userToken.hash[:]
-	}
 	b := s.server.backend
-	if b.Status().Protocol.Version >= command.AuthenticatedSince || command.NeedsVersion(u) != 0 {
+	version := b.Status().Protocol.Version
+	certificate := tlslistener.Describe(s.nc).Certificate
+	authorities, now := s.server.cfg.Authorities()
+	// The caller's intermediate CAs are included, because a later root may sign them again.
+	wrapped := command.Authenticated{UserChange: change, Authorities: authorities.Union(certificate.Issuers)}
+	if version >= command.AuthCallSince {
+		wrapped.Time = now
+	}
+	if t := s.userToken; t != nil && (t.hash != nil || t.password != "") {
+		wrapped.TokenHash = t.hash
+	} else {
+		wrapped.Certificate = certificate.InVersion(version)
+	}
+	if version >= command.AuthenticatedSince || command.NeedsVersion(u) != 0 {
 		return wrapped, nil
 	}
 	// During an upgrade, the log cannot carry the new rules yet, so the master checks them in advance.
@@ -97,6 +107,9 @@ func (s *session) awaitTurnToChangeUsers() error {
 func (s *session) logDenial(message string) string {
 	s.server.warnings.Warn("denied a request because the user does not have the required role", "port", "client", "user", s.user, "remote", s.nc.RemoteAddr().String())
 	if s.userToken != nil && s.user == command.Anonymous {
+		if s.userToken.text == "" {
+			return message + "; the certificate does not identify a user of etcd, as in etcd: pass --user"
+		}
 		return message + "; the token does not belong to any user"
 	}
 	if s.unverified == nil {
@@ -203,7 +216,7 @@ func (s *session) checkFirstUser(u command.Update) error {
 	if _, withToken := u.(command.AddFirstUser); withToken && s.server.cfg.Encrypted {
 		return command.Errorf(command.CodeBadInput, "the client port uses TLS, so the first user must have a certificate: connect with that certificate and without a token")
 	}
-	if _, adds := u.(command.AddUser); !adds || !tlslistener.Describe(s.nc).Identity.Node || !s.server.backend.Policy().Open() {
+	if _, adds := u.(command.AddUser); !adds || !tlslistener.Describe(s.nc).Identity.Node || s.server.backend.Policy().Len() > 0 {
 		return nil
 	}
 	if members := s.server.cfg.Members(); members.Find(s.user) == nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 	"github.com/openvstorage/arakoon-go/realnet/internal/watchers"
 	"github.com/openvstorage/arakoon-go/realnet/server/internal/epoll"
 )
@@ -26,8 +27,9 @@ type Config struct {
 	Name      string // name of the local node
 	Witness   bool   // the node is a witness and cannot serve reads
 	Encrypted bool   // the port uses TLS
-	// Authorities returns the value for command.Authenticated.Authorities.
-	Authorities func() command.Fingerprints
+	// Authorities returns the values for command.Authenticated.Authorities and Time.
+	Authorities func() (command.Fingerprints, int64)
+	Tokens      *backend.Tokens
 	Functions   command.Functions
 	Limits      guard.Limits       // resource limits, with defaults already filled in
 	Gate        *guard.Gate        // admits the work of all client ports

@@ -20,7 +20,7 @@ type session struct {
 	nc         net.Conn
 	pacer      *guard.Pacer
 	user       string        // user name from the client certificate or token, or command.Anonymous
-	userToken  *sessionToken // nil unless the client identifies itself with a token
+	userToken  *sessionToken // nil if the certificate alone determines the user
 	unverified error         // non-nil if the client presented a certificate that failed verification
 	stall      time.Duration
 	wake       chan struct{}   // signals the writer that responses may be ready
