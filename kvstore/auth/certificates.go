@@ -49,7 +49,8 @@ func (p *Policy) Revokes(name string, c command.Certificate) bool {
 // LacksRevokedKey reports whether p refuses c, but would accept a new certificate for the same key. The node that has
 // seen c must then propose a command.RevokeKey.
 func (p *Policy) LacksRevokedKey(name string, c command.Certificate) bool {
-	return p.Revokes(name, c) && !p.Revokes(name, command.Certificate{Key: c.Key, Issuers: c.Issuers, Issued: math.MaxInt64})
+	renewed := command.Certificate{Key: c.Key, Issuers: c.Issuers, Issued: math.MaxInt64}
+	return c.Issued != 0 && p.Revokes(name, c) && !p.Revokes(name, renewed)
 }
 
 // revokeKey implements command.RevokeKey in a clone. It has no effect if the revocation has been ended meanwhile.

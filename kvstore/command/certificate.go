@@ -50,7 +50,7 @@ func (f Fingerprints) Overlaps(other Fingerprints) bool {
 type Certificate struct {
 	Key     Fingerprints // its public key
 	Issuers Fingerprints // the issuers of all certificates in its chain
-	Issued  int64        // the start of its validity in Unix seconds, or 0 if that is unknown
+	Issued  int64        // the start of its validity in Unix seconds, or 0 if a revocation must ignore its date
 }
 
 // InVersion returns the part of c that the log of a cluster with the given protocol version can hold.

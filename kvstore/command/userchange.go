@@ -79,7 +79,8 @@ type (
 		// Authorities holds the names of the CAs that the node trusts. It is empty without TLS.
 		Authorities Fingerprints
 		// Time is the node's clock in Unix seconds. A revocation spares the certificates that are issued for new
-		// keys after this time. If it is 0, the revocation also covers all future certificates.
+		// keys after this time. It is 0 before version AuthCallSince, and the revocation then covers all
+		// future certificates too.
 		Time int64
 	}
 

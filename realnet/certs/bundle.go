@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
+	"crypto/x509/pkix"
 	"encoding/pem"
 	"errors"
 	"fmt"
@@ -48,9 +49,9 @@ func Name(c *x509.Certificate) string {
 // OwnAuthorityPrefix begins the common name of each CA that Arakoon creates.
 const OwnAuthorityPrefix = "Arakoon CA "
 
-// IsOwnAuthority reports whether Arakoon has created a CA.
-func IsOwnAuthority(ca *x509.Certificate) bool {
-	return strings.HasPrefix(ca.Subject.CommonName, OwnAuthorityPrefix)
+// IsOwnAuthority reports whether Arakoon has created the CA with the given name.
+func IsOwnAuthority(name pkix.Name) bool {
+	return strings.HasPrefix(name.CommonName, OwnAuthorityPrefix)
 }
 
 // parsePEM parses the certificates in PEM data. It returns an error if there are none.

@@ -54,6 +54,9 @@ type Config struct {
 	// Token identifies the Client as a user if it has no certificate (see [Admin.NewToken]). Without
 	// TLS, the token is sent in plaintext.
 	Token string
+	// CurrentToken, if not nil, is called for each new connection and replaces Token. It suits the token of a login on
+	// the etcd port, which expires, and which takes precedence over a certificate. It must be safe for concurrent use.
+	CurrentToken func() string
 	// DialTimeout limits each attempt to connect to an address, and each WHO_MASTER request during
 	// master discovery. If zero, DefaultDialTimeout is used.
 	DialTimeout time.Duration
@@ -160,6 +163,9 @@ func New(cfg Config) (*Client, error) {
 		if _, port, err := net.SplitHostPort(a); err != nil || port == "" || strings.Contains(a, "/") {
 			return nil, fmt.Errorf("arakoon: endpoint %q is not host:port", a)
 		}
+	}
+	if cfg.CurrentToken == nil {
+		cfg.CurrentToken = func() string { return cfg.Token }
 	}
 	if cfg.DialTimeout <= 0 {
 		cfg.DialTimeout = DefaultDialTimeout

@@ -312,13 +312,13 @@ func (e *endpoints) recordForeign(s *attemptLog) {
 // request then only explains why a node has closed that connection.
 func (c *Client) identify(p endpoint, cluster string) identity {
 	if cluster == "" {
-		id := c.exchange(p, wire.AppendIdentify(nil, c.cfg.Token), wire.ReadIdentity)
+		id := c.exchange(p, wire.AppendIdentify(nil, c.cfg.CurrentToken()), wire.ReadIdentity)
 		if id.err == errClosedBeforeResponse {
 			id.err = errUnidentified
 		}
 		return id
 	}
-	request := append(wire.AppendPrologueWithToken(nil, cluster, c.cfg.Token), membersRequest()...)
+	request := append(wire.AppendPrologueWithToken(nil, cluster, c.cfg.CurrentToken()), membersRequest()...)
 	id := c.exchange(p, request, readMembersReply)
 	id.cluster = cluster
 	if id.err == errClosedBeforeResponse {

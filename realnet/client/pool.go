@@ -317,7 +317,7 @@ func (n *node) forget(c *conn) {
 
 // prologue returns the first bytes of a connection. The cluster ID must be known.
 func (c *Client) prologue() []byte {
-	return wire.AppendPrologueWithToken(nil, c.endpoints.clusterID(), c.cfg.Token)
+	return wire.AppendPrologueWithToken(nil, c.endpoints.clusterID(), c.cfg.CurrentToken())
 }
 
 // dial connects to the named node at address, or to any node if name is empty.

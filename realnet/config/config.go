@@ -21,6 +21,9 @@ type Config struct {
 	TLS TLS
 	// Token identifies a client that has no certificate. It is not read from the configuration file.
 	Token string
+	// Login, if not nil, returns the token of a login with a password, which replaces Token and the certificate's name.
+	Login func() string
+
 	// Endpoints holds the host:port addresses of nodes whose names a client does not know. Like
 	// Token, it is not read from the configuration file.
 	Endpoints []string

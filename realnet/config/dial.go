@@ -65,3 +65,11 @@ func probeFile(path string) error {
 	}
 	return f.Close()
 }
+
+// CurrentToken returns the token for a new connection, or "" if there is none.
+func (c *Config) CurrentToken() string {
+	if c.Login != nil {
+		return c.Login()
+	}
+	return c.Token
+}

@@ -81,7 +81,7 @@ func (s *Server) Alarm(ctx context.Context, r *pb.AlarmRequest) (*pb.AlarmRespon
 // Defragment only checks that the caller has the admin role. No work is needed, because the store
 // file shrinks automatically.
 func (s *Server) Defragment(ctx context.Context, _ *pb.DefragmentRequest) (*pb.DefragmentResponse, error) {
-	return &pb.DefragmentResponse{Header: s.localHeader(ctx)}, s.node.Policy().Require(callerOf(ctx).user, command.Grant{Role: command.RoleAdmin})
+	return &pb.DefragmentResponse{}, s.requireAdmin(ctx) // etcd sends no header either
 }
 
 // requireAdmin returns an error unless the caller has the admin role on all keys.
@@ -119,6 +119,7 @@ func (s *Server) HashKV(ctx context.Context, r *pb.HashKVRequest) (*pb.HashKVRes
 		}
 		return nil
 	})
+	response.Hash = max(response.Hash, 1) // a JSON response would omit the 0 of an empty key space
 	counters, countersErr := s.counters(ctx)
 	response.CompactRevision = counters.Compacted
 	if counters.Compacted == 0 {

@@ -252,22 +252,16 @@ func (p *protection) usedCertificates() (used []tlslistener.UsedCertificate) {
 	return used
 }
 
-// authorities returns the values for command.Authenticated.Authorities and Time.
-//
-// Arakoon's own CA renews a certificate with its old key, even if that has been revoked, and the command that replaces a
-// key also pins it. A revocation then needs no time, after which it would accept any key that no node has seen.
-func (p *protection) authorities() (names command.Fingerprints, now int64) {
+// authorities returns the fingerprints of the names of the trusted CAs.
+func (p *protection) authorities() (names command.Fingerprints) {
 	if p.service == nil {
-		return "", 0
+		return ""
 	}
 	b, _ := p.service.Last()
 	for _, ca := range b.Authorities {
 		names += command.FingerprintsOf(ca.RawSubject)
 	}
-	if slices.ContainsFunc(b.Authorities, certs.IsOwnAuthority) {
-		return names, 0
-	}
-	return names, time.Now().Unix()
+	return names
 }
 
 // peerDialer returns the dialer for connections to the messaging ports of other nodes.

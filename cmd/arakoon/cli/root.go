@@ -74,6 +74,8 @@ protocol and etcd's API, each with its own keys. Pass --etcd for the keys of etc
 		"private key file; defaults to NAME.key for NAME.crt (or "+term.EnvKey+")")
 	f.StringVar(&a.Flags.TokenFile, "token-file", os.Getenv(term.EnvTokenFile),
 		"file with a user's token, for a cluster without TLS (or "+term.EnvTokenFile+")")
+	f.StringVar(&a.Flags.User, "user", "",
+		"log in as NAME:PASSWORD, or as NAME with a prompt for the password (or "+term.EnvUser+")")
 	f.DurationVar(&a.Flags.Timeout, "timeout", term.DefaultTimeout, "maximum time to wait for a response")
 	f.StringVarP(&a.Flags.Output, "output", "o", term.OutputTable,
 		"output format: table, plain (tab-separated), json or jsonl (one object per line)")
@@ -177,6 +179,11 @@ func checkFlags(a *term.App, c *cobra.Command) error {
 	if global.Changed("endpoints") && len(a.Flags.Endpoints) == 0 && !global.Changed("config") {
 		return fmt.Errorf("--endpoints is empty: pass HOST:PORT, or omit the flag to use the default cluster")
 	}
+	if global.Changed("user") && a.Flags.User == "" {
+		return fmt.Errorf("--user is empty: pass NAME or NAME:PASSWORD, or omit the flag")
+	}
+	// As the default of the flag, the password would appear in the help text.
+	a.Flags.User = cmp.Or(a.Flags.User, os.Getenv(term.EnvUser))
 	a.Flags.ClusterGiven = global.Changed("cluster")
 	return nil
 }

@@ -360,7 +360,7 @@ func revokeTokens(ctx context.Context, a *term.App, cfg *config.Config, password
 		isAdmin := func(u clusterinfo.User) bool {
 			return slices.Contains(u.Grants, clusterinfo.Grant{Role: clusterinfo.RoleAdmin})
 		}
-		if len(users) > 0 && !slices.ContainsFunc(users, isAdmin) {
+		if len(users) > 0 && !users[0].Unenforced && !slices.ContainsFunc(users, isAdmin) {
 			return errors.New("the certificate in use lacks the role admin on all keys")
 		}
 		for _, u := range users {

@@ -33,7 +33,8 @@ The user keeps its roles, and its bundle is updated if it has one. If a thief ha
 an admin's key, or has admin.bundle with the key of the CA, also replace the CA.
 
 If another CA issues your certificates, pass the new certificate with --pin. It must
-have a new key, because certificates are identified by their public keys.`,
+have a new key, because certificates are identified by their public keys. Certificates
+that this CA issues for new keys after the command need no further command.`,
 		Example: "  arakoon user cert alice\n  arakoon user cert alice --pin alice-2.crt",
 		Args:    cobra.ExactArgs(1),
 	}

@@ -25,14 +25,24 @@ func UserCommand(a *term.App) *cobra.Command {
 		Short: "Manage users, their roles and their credentials",
 		Long: `List, add and remove users. A client's user name is the name in its certificate, the
 user of its token or password, or else anonymous. A cluster without users gives full
-access to every client that can connect.`,
+access to every client that can connect. "etcdctl user", "etcdctl role" and
+"etcdctl auth" manage the same users, and can also define roles and turn access
+control off.`,
 		Example: `  arakoon user add admin
   arakoon user add alice
   arakoon user list`,
 	}
 	c.AddCommand(userListCommand(a), userAddCommand(a), userRemoveCommand(a), userRoleCommand(a),
-		userPasswordCommand(a), userTokenCommand(a), userCertificateCommand(a), userLeasesCommand(a))
+		userPasswordCommand(a), userTokenCommand(a), userCertificateCommand(a), userLeasesCommand(a), userRevokeCommand())
 	return c
+}
+
+// userRevokeCommand returns a hidden command that names the real ones. The most similar name is "remove".
+func userRevokeCommand() *cobra.Command {
+	return &cobra.Command{Use: "revoke", Hidden: true, DisableFlagParsing: true, RunE: func(*cobra.Command, []string) error {
+		return term.UsageErrorf("user has no subcommand revoke. To revoke the certificates of a user, " +
+			"run arakoon user cert NAME. To revoke a role, run arakoon user role --revoke NAME ROLE PREFIX")
+	}}
 }
 
 // RoleCommand returns the hidden group "role", whose listing scripts may still parse.
@@ -67,7 +77,7 @@ user with the same name stay revoked, so use --bundle or "arakoon user cert".
 A cluster from "arakoon init" starts with the user admin. In a cluster without users,
 the name of the first user must match your own client certificate, and that user gets
 the admin role on all keys. From then on, the cluster denies every request that no role
-allows. Access control cannot be disabled again, so collect all clients' names first.
+allows, so collect all clients' names first.
 
 Without TLS there are no certificates. Pass --token-file for the first user instead.
 The command writes a new token to that file, and later commands need the same flag.`,
@@ -157,8 +167,8 @@ func addUserWithRoles(ctx context.Context, a *term.App, name string, roles []str
 	case source != nil:
 		_, err = replaceCertificate(ctx, a, name)
 	default:
-		a.PrintWarnings([]string{fmt.Sprintf("all certificates of %s are refused, because a user with this name was "+
-			"removed earlier. Next, if it needs one: arakoon user cert %[1]s", name)})
+		a.PrintWarnings([]string{fmt.Sprintf("the earlier certificates of %s are refused, because a user with this name "+
+			"was removed. Next, if it needs one: arakoon user cert %[1]s, or let your own CA issue one for a new key", name)})
 	}
 	if err != nil || source == nil {
 		return a.PrintOutcome(err)
@@ -306,6 +316,9 @@ func listCommand(a *term.App, parent, short string, print func([]clusterinfo.Use
 					a.PrintWarnings([]string{"the cluster has no users, " +
 						"so every client that can connect has full access. Next: arakoon user add NAME, " +
 						"with the name in your own certificate"})
+				} else if users[0].Unenforced {
+					a.PrintWarnings([]string{"access control is off, so every client that can connect has full access. " +
+						"Next: etcdctl auth enable"})
 				}
 				return print(users)
 			})
@@ -324,8 +337,11 @@ func userListCommand(a *term.App) *cobra.Command {
 				grants = append(grants, a.GrantObject(g))
 				texts = append(texts, g.String())
 			}
+			for _, name := range u.Roles {
+				texts = append(texts, fmt.Sprintf("etcd role %q", name))
+			}
 			list = append(list, term.Object{"name": u.Name, "has_token": u.HasToken, "has_password": u.HasPassword,
-				"certificates": u.Certificates.String(), "roles": grants})
+				"certificates": u.Certificates.String(), "roles": grants, "etcd_roles": term.OrEmpty(u.Roles)})
 			t.Row(u.Name, term.YesNo(u.HasToken), term.YesNo(u.HasPassword), strings.Join(texts, ", "),
 				u.Certificates.String())
 		}

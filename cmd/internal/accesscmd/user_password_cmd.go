@@ -2,13 +2,10 @@ package accesscmd
 
 import (
 	"context"
-	"fmt"
 	"io"
-	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
-	xterm "golang.org/x/term"
 
 	"github.com/openvstorage/arakoon-go/cmd/internal/connect"
 	"github.com/openvstorage/arakoon-go/cmd/internal/term"
@@ -23,11 +20,12 @@ func userPasswordCommand(a *term.App) *cobra.Command {
 	var remove bool
 	c := &cobra.Command{
 		Use:   "passwd NAME",
-		Short: "Set the password with which a user logs in on the etcd port",
-		Long: `Set the password with which a user logs in on the etcd port. The command prompts for
-the password, or reads it as one line from standard input if that is not a terminal.
-The cluster receives only a salted hash. Setting or removing a password ends the
-user's logins, including their watches. A user with any role can set its own password.`,
+		Short: "Set the password with which a user logs in",
+		Long: `Set the password with which a user logs in, on the etcd port or with --user. The command
+prompts for the password, or reads it as one line from standard input if that is not a
+terminal. The cluster receives only a salted hash. Setting or removing a password ends
+the user's logins, including their watches. A user with any role can set its own
+password, unless it was added through etcd's API.`,
 		Example: "  arakoon user passwd patroni\n  arakoon user passwd patroni < password.txt\n  arakoon user passwd patroni --remove",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -56,8 +54,8 @@ user's logins, including their watches. A user with any role can set its own pas
 
 // readPassword returns the new password of a user from the terminal or from standard input.
 func readPassword(ctx context.Context, a *term.App, user string) (string, error) {
-	if f, ok := a.Stdin.(*os.File); ok && xterm.IsTerminal(int(f.Fd())) {
-		return promptPassword(ctx, a, int(f.Fd()), user)
+	if a.CanPrompt() {
+		return promptPassword(ctx, a, user)
 	}
 	input, err := io.ReadAll(io.LimitReader(a.Input(),
 		command.MaxPasswordBytes+3)) // one more than a password with CR and LF
@@ -68,35 +66,19 @@ func readPassword(ctx context.Context, a *term.App, user string) (string, error)
 	return password, checkNewPassword(password)
 }
 
-func promptPassword(ctx context.Context, a *term.App, terminal int, user string) (string, error) {
-	password, err := promptSecret(ctx, a, terminal, "New password for "+user+": ")
+func promptPassword(ctx context.Context, a *term.App, user string) (string, error) {
+	password, err := a.PromptSecret(ctx, "New password for "+user+": ")
 	if err != nil {
 		return "", err
 	}
 	if err := checkNewPassword(password); err != nil {
 		return "", err
 	}
-	repeated, err := promptSecret(ctx, a, terminal, "Repeat the password: ")
+	repeated, err := a.PromptSecret(ctx, "Repeat the password: ")
 	if err == nil && repeated != password {
 		return "", term.UsageErrorf("the passwords differ; nothing was changed")
 	}
 	return password, err
-}
-
-// promptSecret reads a line from the terminal without echo. It turns the echo on again even if a
-// signal cancels ctx.
-func promptSecret(ctx context.Context, a *term.App, terminal int, prompt string) (string, error) {
-	state, err := xterm.GetState(terminal)
-	if err != nil {
-		return "", err
-	}
-	fmt.Fprint(a.Stderr, prompt)
-	defer fmt.Fprintln(a.Stderr)
-	line, err := term.CallUntilDone(ctx, func() ([]byte, error) { return xterm.ReadPassword(terminal) })
-	if err != nil {
-		_ = xterm.Restore(terminal, state) // the command fails in any case
-	}
-	return string(line), err
 }
 
 func checkNewPassword(password string) error {

@@ -139,8 +139,9 @@ func send(ctx context.Context, dialer certs.Dialer, cfg *config.Config, method s
 		req.Host = "localhost"
 	}
 	req.Header.Set(admin.ClusterHeader, cfg.ClusterID)
-	if hasCertificate := dialer.TLS != nil && cfg.TLS.Cert != ""; cfg.Token != "" && !hasCertificate {
-		req.Header.Set("Authorization", "Bearer "+cfg.Token)
+	usesCertificate := dialer.TLS != nil && cfg.TLS.Cert != "" && cfg.Login == nil
+	if token := cfg.CurrentToken(); token != "" && !usesCertificate {
+		req.Header.Set("Authorization", "Bearer "+token)
 	}
 	req.Header.Set(admin.NodeHeader, n.Name)
 	dial := func(context.Context, string, string) (net.Conn, error) { return dialer.Dial(ctx, n.Name, address) }

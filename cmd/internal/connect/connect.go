@@ -167,7 +167,7 @@ func NewClient(a *term.App, cfg *config.Config) (*client.Client, error) {
 		return nil, err
 	}
 	c := client.Config{Endpoints: cfg.Endpoints, Cluster: cfg.ClusterID, TLS: d.TLS, TLSOptional: d.Optional,
-		Token: cfg.Token, PageTimeout: a.Flags.Timeout}
+		CurrentToken: cfg.CurrentToken, PageTimeout: a.Flags.Timeout}
 	for _, n := range cfg.Nodes {
 		c.Nodes = append(c.Nodes, client.Node{Name: n.Name, Addresses: address.Join(n.IPs, n.ClientPort)})
 	}
@@ -222,5 +222,6 @@ func WithClientFor(a *term.App, cfg *config.Config, f func(c *client.Client, cfg
 
 // usesNodeCertificate reports whether a client of cfg identifies itself as a node.
 func usesNodeCertificate(cfg *config.Config) bool {
-	return cfg.TLS.Cert != "" && slices.ContainsFunc(cfg.Nodes, func(n config.Node) bool { return n.TLSCert == cfg.TLS.Cert })
+	return cfg.Login == nil && cfg.TLS.Cert != "" &&
+		slices.ContainsFunc(cfg.Nodes, func(n config.Node) bool { return n.TLSCert == cfg.TLS.Cert })
 }

@@ -14,8 +14,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/safepath"
 )
 
-// applyCredentials applies the TLS flags and --token-file to cfg. It returns an error if the cluster would
-// ignore the credential that the caller has named.
+// applyCredentials applies the TLS flags, --token-file and --user to cfg. It returns an error if the cluster
+// would ignore the credential that the caller has named.
 func applyCredentials(a *term.App, cfg *config.Config) error {
 	if a.Flags.TokenFile != "" {
 		var err error
@@ -40,7 +40,15 @@ func applyCredentials(a *term.App, cfg *config.Config) error {
 		return term.UsageErrorf("the certificate would be ignored, because %s does not set tls_service: "+
 			"omit --tls-cert and unset %s", cfg.File, term.EnvCert)
 	}
-	return nil
+	switch {
+	case a.Flags.User == "":
+		return nil
+	case a.Flags.TokenFile != "":
+		return term.UsageErrorf("the token would be ignored, because --user takes precedence: omit one of them, "+
+			"and unset %s or %s", term.EnvTokenFile, term.EnvUser)
+	default:
+		return logIn(a, cfg)
+	}
 }
 
 // readToken returns the token in a file. A file that does not exist yet holds no token, because

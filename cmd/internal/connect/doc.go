@@ -9,6 +9,7 @@
 //	connect.go        finding the configuration, and creating a client
 //	load.go           loading a particular file, or the options of the nodes
 //	credentials.go    certificates and tokens
+//	login.go          logging in with a password
 //	nodes.go          the current members, and nodes by name
 //	master.go         the membership and health according to the master
 //	admin_request.go  requests to the admin port of the master

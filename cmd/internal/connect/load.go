@@ -28,6 +28,7 @@ func WithNodeOptions(client *config.Config) (*config.Config, error) {
 	}
 	cfg.TLS = client.TLS
 	cfg.Token = client.Token
+	cfg.Login = client.Login
 	return cfg, nil
 }
 

@@ -91,7 +91,7 @@ func (r *Conn) handshake(cfg *config.Config, timeout time.Duration) error {
 	if err := r.nc.SetDeadline(time.Now().Add(timeout)); err != nil {
 		return err
 	}
-	if _, err := r.nc.Write(wire.AppendCommand(wire.AppendPrologueWithToken(nil, cfg.ClusterID, cfg.Token), wire.OpWhoMaster)); err != nil {
+	if _, err := r.nc.Write(wire.AppendCommand(wire.AppendPrologueWithToken(nil, cfg.ClusterID, cfg.CurrentToken()), wire.OpWhoMaster)); err != nil {
 		return err
 	}
 	reply, err := wire.ReadReply(r.r, wire.OpWhoMaster)

@@ -42,6 +42,7 @@ const (
 	EnvEndpoints = "ARAKOON_ENDPOINTS"
 	EnvCA        = "ARAKOON_TLS_CA_CERT"
 	EnvTokenFile = "ARAKOON_TOKEN_FILE"
+	EnvUser      = "ARAKOON_USER"
 	EnvCert      = "ARAKOON_TLS_CERT"
 	EnvKey       = "ARAKOON_TLS_KEY"
 )
@@ -57,6 +58,7 @@ type Flags struct {
 	Endpoints []string
 	TLS       certs.Paths
 	TokenFile string
+	User      string // NAME or NAME:PASSWORD
 	Timeout   time.Duration
 	Output    string
 	Encoding

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+	xterm "golang.org/x/term"
 )
 
 // Input returns standard input as a reader that a termination signal interrupts. A plain read from
@@ -89,4 +90,27 @@ func IsTerminal(w any) bool {
 	}
 	_, err := unix.IoctlGetWinsize(int(f.Fd()), unix.TIOCGWINSZ)
 	return err == nil
+}
+
+// CanPrompt reports whether standard input is a terminal.
+func (a *App) CanPrompt() bool {
+	f, ok := a.Stdin.(*os.File)
+	return ok && xterm.IsTerminal(int(f.Fd()))
+}
+
+// PromptSecret reads a line from the terminal without echo. It turns the echo on again even if a
+// signal cancels ctx. CanPrompt must be true.
+func (a *App) PromptSecret(ctx context.Context, prompt string) (string, error) {
+	terminal := int(a.Stdin.(*os.File).Fd())
+	state, err := xterm.GetState(terminal)
+	if err != nil {
+		return "", err
+	}
+	fmt.Fprint(a.Stderr, prompt)
+	defer fmt.Fprintln(a.Stderr)
+	line, err := CallUntilDone(ctx, func() ([]byte, error) { return xterm.ReadPassword(terminal) })
+	if err != nil {
+		_ = xterm.Restore(terminal, state) // the command fails in any case
+	}
+	return string(line), err
 }

@@ -141,10 +141,14 @@ func (l *loader) inspectCluster(ctx context.Context) (err error) {
 func (l *loader) isOCaml() bool { return l.members.Source == "" }
 
 // require returns an error unless the caller has the role on key. The caller need not know its own
-// name, because it can see another user's grant only if it is an admin on that grant's prefix.
+// name, because it can see another user's grant only if it is an admin on that grant's prefix. The permissions
+// of etcd's roles are not listed, so only the cluster can check them.
 func (l *loader) require(role command.Role, key string) error {
 	covers := func(g command.Grant) bool { return g.Role >= role && strings.HasPrefix(key, g.Prefix) }
-	if len(l.users) == 0 || slices.ContainsFunc(l.users, func(u clusterinfo.User) bool { return slices.ContainsFunc(u.Grants, covers) }) {
+	mayAllow := func(u clusterinfo.User) bool {
+		return u.Unenforced || len(u.Roles) > 0 || slices.ContainsFunc(u.Grants, covers)
+	}
+	if len(l.users) == 0 || slices.ContainsFunc(l.users, mayAllow) {
 		return nil
 	}
 	return fmt.Errorf("%w: you lack the role %v on %s", client.ErrDenied, role, command.QuoteShort(key))

@@ -47,7 +47,7 @@ var thirdParty = []struct{ dir, module, reason string }{
 	{simCLI, "golang.org/x/sync/errgroup", "limiting the number of concurrent runs"},
 	{simCLI, "golang.org/x/sys", "system calls that the standard library lacks"},
 	{"cmd/internal/etcdflags", "go.yaml.in/yaml/v3", "etcd's configuration file"},
-	{"cmd/internal/accesscmd", "golang.org/x/term", "reading a password without echo"},
+	{"cmd/internal/term", "golang.org/x/term", "reading a password without echo"},
 	{"cmd", "golang.org/x/sys", "system calls that the standard library lacks"},
 	{"cmd", "github.com/spf13/cobra", "command-line subcommands"},
 	{"cmd", "github.com/spf13/pflag", "command-line flags"},

@@ -40,7 +40,7 @@ const caName = "ca"
 
 // isForeign reports whether another tool, such as kubeadm, has created a CA. That tool and its other
 // users depend on the files of the CA, so they must not be rewritten.
-func isForeign(ca *x509.Certificate) bool { return !certs.IsOwnAuthority(ca) }
+func isForeign(ca *x509.Certificate) bool { return !certs.IsOwnAuthority(ca.Subject) }
 
 // DefaultDays is the default validity period of certificates, in days.
 const DefaultDays = 730

@@ -86,9 +86,7 @@ func (p *Port) serverConfig(b *certs.Bundle, conn *Conn) *tls.Config {
 			conn.Identity.Node = p.cfg.IsNode(conn.Identity)
 		}
 		if id := conn.Identity; id.Verified {
-			conn.Certificate.Key = command.FingerprintsOf(id.Leaf.RawSubjectPublicKeyInfo)
-			conn.Certificate.Issuers = command.FingerprintsOf(id.Issuers...)
-			conn.Certificate.Issued = id.Leaf.NotBefore.Unix()
+			conn.Certificate = certificateOf(id)
 			conn.IgnoredByEtcd = p.cfg.EtcdIgnoresNames || id.Leaf.Subject.CommonName == ""
 		}
 		if err := conn.CheckRevoked(); err != nil {
@@ -162,4 +160,17 @@ func (p *Port) warn(prefix guard.Cause, s *socket, why error) {
 	} else {
 		p.warnings.Warn(prefix+"the TLS handshake failed", "remote", s.RemoteAddr().String(), "reason", why)
 	}
+}
+
+// certificateOf returns the facts about a verified certificate that decide whether it is revoked.
+//
+// Arakoon's own CA renews every certificate in its directory with the old key, including those of removed users. A later
+// date must not make these valid again, so their date is omitted.
+func certificateOf(id certs.Identity) command.Certificate {
+	c := command.Certificate{Key: command.FingerprintsOf(id.Leaf.RawSubjectPublicKeyInfo),
+		Issuers: command.FingerprintsOf(id.Issuers...)}
+	if !certs.IsOwnAuthority(id.Leaf.Issuer) {
+		c.Issued = id.Leaf.NotBefore.Unix()
+	}
+	return c
 }

@@ -3,6 +3,7 @@ package native
 import (
 	"cmp"
 	"errors"
+	"time"
 
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
@@ -71,11 +72,11 @@ func (s *session) prepareUserChange(u command.Update) (command.Update, error) {
 	b := s.server.backend
 	version := b.Status().Protocol.Version
 	certificate := tlslistener.Describe(s.nc).Certificate
-	authorities, now := s.server.cfg.Authorities()
+
 	// The caller's intermediate CAs are included, because a later root may sign them again.
-	wrapped := command.Authenticated{UserChange: change, Authorities: authorities.Union(certificate.Issuers)}
+	wrapped := command.Authenticated{UserChange: change, Authorities: s.server.cfg.Authorities().Union(certificate.Issuers)}
 	if version >= command.AuthCallSince {
-		wrapped.Time = now
+		wrapped.Time = time.Now().Unix()
 	}
 	if t := s.userToken; t != nil && (t.hash != nil || t.password != "") {
 		wrapped.TokenHash = t.hash

@@ -27,8 +27,8 @@ type Config struct {
 	Name      string // name of the local node
 	Witness   bool   // the node is a witness and cannot serve reads
 	Encrypted bool   // the port uses TLS
-	// Authorities returns the values for command.Authenticated.Authorities and Time.
-	Authorities func() (command.Fingerprints, int64)
+	// Authorities returns the value for command.Authenticated.Authorities.
+	Authorities func() command.Fingerprints
 	Tokens      *backend.Tokens
 	Functions   command.Functions
 	Limits      guard.Limits       // resource limits, with defaults already filled in
