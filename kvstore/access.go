@@ -20,6 +20,13 @@ func (v *View) CheckMVCC(user string, request mvcc.Request) error {
 	if err != nil || v.policy.Open() || mvcc.ReadOnly(request) {
 		return err
 	}
+	switch request.(type) {
+	case mvcc.Grant, mvcc.Revoke: // even the observer of an election opens a session, which etcd allows
+		if v.policy.AddedThroughEtcd(user) {
+			return nil
+		}
+	default:
+	}
 	return v.policy.RequireWriter(user)
 }
 
@@ -124,9 +131,11 @@ func (a mvccAccess) lease(id int64) mvcc.Lease {
 //
 // The owner needs write access to only one of the keys. It therefore keeps its lease if an admin
 // attaches a key, but loses it together with the role on its own keys. A lease without an owner
-// treats every user like its owner.
+// treats every user like its owner. etcd has no owners, so its users always need write access to all keys.
 func (a mvccAccess) checkUse(l mvcc.Lease) error {
 	switch {
+	case l.Keys > 0 && a.policy.AddedThroughEtcd(a.user):
+		return a.checkAllKeys(command.RoleWrite, l.ID)
 	case l.Owner == "" || l.Owner == a.user:
 		if l.Keys == 0 || a.policy.HasRoleOnAny(a.user, command.RoleWrite, mvcc.KeysOfLease(a.reader, l.ID)) {
 			return nil
@@ -139,17 +148,11 @@ func (a mvccAccess) checkUse(l mvcc.Lease) error {
 	}
 }
 
-// checkRevoke checks that the user may revoke l, which deletes its keys. etcd has no owners of leases, so a user with
-// only etcd's roles needs write access to all keys even as the owner.
 func (a mvccAccess) checkRevoke(l mvcc.Lease) error {
-	switch {
-	case l.Owner == "":
+	if l.Owner == "" {
 		return a.checkAllKeys(command.RoleWrite, l.ID)
-	case a.policy.HasPredefinedRole(a.user):
-		return a.checkUse(l)
-	default:
-		return cmp.Or(a.checkUse(l), a.checkAllKeys(command.RoleWrite, l.ID))
 	}
+	return a.checkUse(l)
 }
 
 func (a mvccAccess) checkAllKeys(role command.Role, id int64) error {

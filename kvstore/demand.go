@@ -5,6 +5,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/admission"
+	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
@@ -47,6 +48,8 @@ func addVariableSteps(demand *core.Demand, u command.Update) {
 		demand.Work = maxFunctionWork / admission.UncertainDivisor
 	case command.RevokeLeases:
 		demand.Work = mvcc.MaxReadBytes
+	case command.AuthCall: // a change of a role computes the access of all its users again
+		demand.Work = auth.MaxPermissions * 64
 	case command.Sequence:
 		for _, step := range u.Updates {
 			addVariableSteps(demand, step)

@@ -25,6 +25,9 @@ var (
 		"the range is empty, or the change would remove root or the last admin")
 )
 
+// revocationBytes is the part of MaxBytes that etcd's API cannot fill, so that certificates can still be revoked.
+const revocationBytes = 2 << 10
+
 // applyCall implements Apply for a command.AuthCall.
 func (p *Policy) applyCall(caller string, c command.AuthCall) (*Policy, error) {
 	byNode := c.Op == command.CompletePassword || c.Op == command.RevokeKey
@@ -35,7 +38,7 @@ func (p *Policy) applyCall(caller string, c command.AuthCall) (*Policy, error) {
 	var err error
 	switch c.Op {
 	case command.AuthEnable:
-		err = next.enable()
+		err = next.enable(caller)
 	case command.AuthDisable:
 		next.disable()
 	case command.UserAdd:
@@ -54,7 +57,11 @@ func (p *Policy) applyCall(caller string, c command.AuthCall) (*Policy, error) {
 	if err == nil && next.lacksAdmin() {
 		err = ErrInvalidChange
 	}
-	if err := cmp.Or(err, next.seal().checkSize()); err != nil || p == nil && next.calls == 0 {
+	limit := max(p.Size(), MaxBytes-revocationBytes)
+	if byNode {
+		limit = MaxBytes
+	}
+	if err := cmp.Or(err, next.seal().checkSize(limit)); err != nil || p == nil && next.calls == 0 {
 		return p, err // a cluster without users must keep its nil policy, for which the master adds the initial admin
 	}
 	return next, nil
@@ -63,9 +70,11 @@ func (p *Policy) applyCall(caller string, c command.AuthCall) (*Policy, error) {
 // The following methods modify a clone. Those that etcd counts in its revision increment calls.
 
 // enable turns access control on. etcd requires the user root for that, but a cluster whose admin was added natively
-// need not have one.
-func (p *Policy) enable() error {
-	isNativeAdmin := func(u *user) bool { return u.origin == addedNatively && u.isClusterAdmin() }
+// need not have one. That admin must be known to have a credential.
+func (p *Policy) enable(caller string) error {
+	isNativeAdmin := func(u *user) bool {
+		return u.origin == addedNatively && u.isClusterAdmin() && (u.name == caller || u.credentials != credentials{})
+	}
 	switch root := p.find(Root); {
 	case !p.off || root.isClusterAdmin() || slices.ContainsFunc(p.users, isNativeAdmin):
 		p.off = false

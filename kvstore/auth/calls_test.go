@@ -56,7 +56,7 @@ func TestAuthCall_AnyoneManagesUsersUntilAccessControlIsOn(t *testing.T) {
 	require.NoError(t, err)
 	fails(t, p, enable, ErrNoRootRole)
 	p = after(t, p, grantRole(Root, Root), command.AddUser{Name: "alice"}, command.GrantRole{User: "alice", Grant: grant(command.RoleAdmin, "a")})
-	require.True(t, p.Open(), "only the first user that is added natively turns it on")
+	require.True(t, p.Open(), "the cluster has an admin already")
 	require.NoError(t, p.CheckUpdate(command.Anonymous, command.Set{Key: "k"}))
 
 	p, err = p.Apply(command.Anonymous, enable)
@@ -85,7 +85,10 @@ func TestAuthCall_TheLastAdminStaysWhileAccessControlIsOn(t *testing.T) {
 	}
 	off, err := native.Apply("admin", disable)
 	require.NoError(t, err)
-	require.False(t, after(t, off, enable).Open(), "a cluster from arakoon init has no user root")
+	fails(t, off, enable, ErrNoRootUser) // nothing shows that anyone can act as admin
+	on, err := off.Apply("admin", enable)
+	require.NoError(t, err, "a cluster from arakoon init has no user root")
+	require.False(t, on.Open())
 }
 
 func TestAuthCall_NamesGiveNoRights(t *testing.T) {
@@ -165,12 +168,13 @@ func TestCompletePassword_AppliesOnlyToThePasswordThatWasVerified(t *testing.T) 
 	imported := likeEtcd(t, command.AuthCall{Op: command.UserAdd, User: "alice", Bcrypt: old})
 	require.Equal(t, old, imported.IncompleteHash("alice"))
 	complete := command.AuthCall{Op: command.CompletePassword, User: "alice", Bcrypt: old, Hash: CompleteHash("secret", old)}
-	login := Login{User: "alice", Key: command.PasswordHash(complete.Hash).Derive("secret")}
+	login := Login{User: "alice", Key: command.PasswordHash(complete.Hash).Derive(bcryptKey("secret"))}
 	require.False(t, imported.Accepts(login))
 
 	p, err := imported.Apply(command.Anonymous, complete)
 	require.NoError(t, err)
 	require.True(t, p.Accepts(login))
+	require.Equal(t, login.Key, p.Derive("alice", "secret\x00secret"), "bcrypt does not distinguish these passwords")
 	require.Empty(t, p.IncompleteHash("alice"))
 	require.Equal(t, old, p.EtcdUsers()[0].Bcrypt)
 	require.Equal(t, imported.Size(), p.Size(), "a full policy must not prevent a login")
@@ -220,4 +224,32 @@ func TestRevoked_ListsLostRolesAndPermissions(t *testing.T) {
 		command.AuthCall{Op: command.RoleDelete, Role: "s"})
 	require.Equal(t, []command.UserChange{command.AuthCall{Op: command.UserRevokeRole, User: "alice", Role: "s"},
 		command.AuthCall{Op: command.RoleRevokePermission, Role: "r", Permission: lowered.Permission}}, p.Revoked(later))
+}
+
+func TestAddUser_TurnsAccessControlOnWhileThereIsNoAdmin(t *testing.T) {
+	p := after(t, nil, addUser("app"))
+	refuses(t, p, command.Anonymous, command.AddFirstUser{Name: "app", TokenHash: hash}, "already has users")
+	for _, first := range []command.UserChange{command.AddUser{Name: Root}, command.AddFirstUser{Name: Root, TokenHash: hash}} {
+		next := after(t, p, first)
+		require.False(t, next.Open())
+		require.Equal(t, Root, next.Admin())
+	}
+}
+
+func TestLogin_CannotCreateACredentialThatOutlivesThePassword(t *testing.T) {
+	p := withAlice(t, grant(command.RoleWrite, "a"))
+	newToken := command.SetToken{User: "alice", Hash: hash}
+	refuses(t, p, "alice", command.Authenticated{UserChange: newToken}, "lacks the role admin")
+	_, err := p.Apply("alice", withKey("alice", newToken))
+	require.NoError(t, err)
+}
+
+func TestAuthCall_LeavesSpaceForRevocations(t *testing.T) {
+	p := withRole(t, "alice", "r")
+	for length := 1 << 15; length > 0; length /= 2 {
+		p, _ = p.Apply(Root, permit("r", command.ReadAccess, strings.Repeat("k", length), ""))
+	}
+	refuses(t, p, Root, addUser("somebody with a long name"), "remove some first")
+	p = after(t, p, withKey(Root, pinKey("alice", "new")))
+	after(t, p, command.AuthCall{Op: command.UserRevokeRole, User: "alice", Role: "r"})
 }

@@ -26,8 +26,10 @@ func (p *Policy) Apply(caller string, change command.UserChange) (*Policy, error
 	if err := cmp.Or(p.checkCredential(caller, c), p.CheckUpdate(caller, change)); err != nil {
 		return p, err
 	}
+	if err := p.checkSelfService(caller, c); err != nil && authenticated {
+		return p, err
+	}
 	next := p.clone()
-	next.off = next.off && p.Len() > 0 // the first user turns access control on
 	if err := next.change(caller, c); err != nil {
 		return p, err
 	}
@@ -41,11 +43,28 @@ func (p *Policy) Apply(caller string, change command.UserChange) (*Policy, error
 	if _, grants := c.UserChange.(command.GrantRole); grants && authenticated {
 		err = cmp.Or(err, p.checkShare(next, caller))
 	}
-	if err := cmp.Or(err, next.checkSize()); err != nil {
+	if err := cmp.Or(err, next.checkSize(MaxBytes)); err != nil {
 		return p, err
 	}
 	return next, nil
 }
+
+// checkSelfService returns an error if a caller that has logged in with a password sets a credential, unless it is an
+// admin. The thief of the password could otherwise keep its access after the password has been changed.
+func (p *Policy) checkSelfService(caller string, c command.Authenticated) error {
+	loggedIn := caller != command.Anonymous && len(c.TokenHash) == 0 && c.Certificate.Key == ""
+	switch c.UserChange.(type) {
+	case command.SetToken, command.SetPassword:
+		if loggedIn {
+			return p.Require(caller, clusterAdmin)
+		}
+	default:
+	}
+	return nil
+}
+
+// AwaitsFirstAdmin reports whether the next user that is added natively becomes an admin and turns access control on.
+func (p *Policy) AwaitsFirstAdmin() bool { return p.Admin() == command.Anonymous }
 
 // lacksAdmin reports whether p is enforced, but nobody could manage the users or turn access control off.
 func (p *Policy) lacksAdmin() bool {
@@ -64,7 +83,7 @@ func (p *Policy) WithAdmin(name string) (*Policy, error) {
 	case !u.isClusterAdmin():
 		return nil, badInput("the user %s exists and is not an admin on all keys: choose another name", name)
 	}
-	if err := cmp.Or(command.CheckUserName(name), checkGrant(name, clusterAdmin), next.seal().checkSize()); err != nil {
+	if err := cmp.Or(command.CheckUserName(name), checkGrant(name, clusterAdmin), next.seal().checkSize(MaxBytes)); err != nil {
 		return nil, err
 	}
 	return next, nil
@@ -115,20 +134,20 @@ func (p *Policy) change(caller string, c command.Authenticated) error {
 	return err
 }
 
-func (p *Policy) checkSize() error {
+func (p *Policy) checkSize(limit int) error {
 	var largest user
 	permissions := 0
 	for _, u := range p.users {
 		permissions += u.permissions
-		if p.size > MaxBytes && u.size() > largest.size() {
+		if p.size > limit && u.size() > largest.size() {
 			largest = *u
 		}
 	}
 	switch {
-	case p.size > MaxBytes:
+	case p.size > limit:
 		return badInput("users, roles and tokens would take %d bytes, but at most %d are allowed: remove some first. "+
 			"The largest user, %s, takes %d bytes, there are %d roles, and %d names have revoked certificates",
-			p.size, MaxBytes, displayName(largest.name), largest.size(), len(p.roles), len(p.pins))
+			p.size, limit, displayName(largest.name), largest.size(), len(p.roles), len(p.pins))
 	case permissions > MaxPermissions:
 		return badInput("all users together would have %d permissions, but at most %d are allowed: "+
 			"replace permissions on single keys by ranges, or give the role to fewer users", permissions, MaxPermissions)
@@ -149,7 +168,7 @@ func (p *Policy) addUser(caller, name string) error {
 	switch err := command.CheckUserName(name); {
 	case err != nil || p.HasUser(name):
 		return err
-	case p.Len() > 0:
+	case !p.AwaitsFirstAdmin():
 		p.setUser(user{name: name})
 	case caller == command.Anonymous:
 		return badInput("the first user becomes the admin, but this client is not authenticated: " +
@@ -159,6 +178,7 @@ func (p *Policy) addUser(caller, name string) error {
 			displayName(caller))
 	default:
 		p.setUser(user{name: name, grants: []command.Grant{clusterAdmin}})
+		p.off = false
 	}
 	return nil
 }
@@ -167,15 +187,16 @@ func (p *Policy) addFirstUser(c command.AddFirstUser) error {
 	switch err := command.CheckUserName(c.Name); {
 	case err != nil:
 		return err
-	case p.Len() > 0:
+	case !p.AwaitsFirstAdmin() || p.HasUser(c.Name):
 		return badInput("the cluster already has users: add further users as one of its admins")
 	case len(c.TokenHash) == 0:
 		return badInput("the first user needs a token, or nobody could act as that user: send the token's SHA-256 hash")
 	}
-	u := user{name: c.Name, credentials: credentials{tokenHash: string(c.TokenHash)}}
-	u.grants = []command.Grant{clusterAdmin}
+	u := user{name: c.Name, grants: []command.Grant{clusterAdmin}}
+	err := p.setToken(&u, string(c.TokenHash))
 	p.setUser(u)
-	return checkToken(u.name, u.tokenHash)
+	p.off = false
+	return err
 }
 
 // grant gives a copy of a user a predefined role, in place of any other on the same prefix.

@@ -12,8 +12,8 @@
 //
 //   - While access control is off, the policy is open: every client may do everything, including turning it on. Only an
 //     admin on all keys may turn it off again, and there is always such an admin while it is on.
-//   - The first user that is added natively turns access control on. It must be the caller or come with a token, and
-//     becomes an admin on all keys.
+//   - While there is no admin on all keys, a user that is added natively becomes one and turns access control on. It must
+//     be the caller or come with a token.
 //   - A caller that is not a known user is denied everything. An unauthenticated client
 //     acts as the user command.Anonymous, if that user has been added.
 //   - A command requires a role on every key that it could access, regardless of which keys exist.
@@ -25,8 +25,8 @@
 //   - Granting and revoking a predefined role natively require admin on the prefix. Every other change of users or
 //     roles, enabling a feature, listing the owners of leases and revoking a user's leases require admin on all keys.
 //   - A Nop and listing users or features require no role when they are executed. Neither does setting the caller's own
-//     token or password, if the caller was added natively. A node has stricter rules for the updates that it proposes
-//     (see [Policy.RequireWriter]).
+//     token or password, if the caller was added natively and has not logged in with a password. A node has stricter
+//     rules for the updates that it proposes (see [Policy.RequireWriter]).
 //
 // # Reading order
 //

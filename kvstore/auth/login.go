@@ -94,8 +94,23 @@ func (p *Policy) IncompleteHash(name string) string {
 // salt of that hash, so nodes that serve the first logins of a user at the same time compute the same result.
 func CompleteHash(password, bcrypt string) []byte {
 	salt := [command.SaltBytes]byte([]byte(bcrypt[len("$2a$10$"):]))
-	hash := command.HashPassword(password, salt, command.PasswordIterations)
+	hash := command.HashPassword(bcryptKey(password), salt, command.PasswordIterations)
 	return hash[:]
+}
+
+// bcryptKey returns the 72 bytes of a password that bcrypt uses. All passwords with the same result match the same bcrypt
+// hash, so they must also match the hash that completes it. Otherwise the first login would choose among them.
+func bcryptKey(password string) string {
+	const length = 72
+	return strings.Repeat(password+"\x00", length/(len(password)+1)+1)[:length]
+}
+
+// Derive returns the key of a login with the given name and password. It takes tens of milliseconds.
+func (p *Policy) Derive(name, password string) command.ClientKey {
+	if u := p.find(name); u != nil && u.bcrypt != "" {
+		password = bcryptKey(password)
+	}
+	return p.PasswordHash(name).Derive(password)
 }
 
 // maxBcryptCost bounds the work of one login, at 64 times etcd's default.

@@ -82,11 +82,6 @@ func (p *Policy) HasRole(user string) bool {
 	return u != nil && len(u.grants)+len(u.roles) > 0
 }
 
-// HasPredefinedRole reports whether the named user has the role read, write or admin on some prefix.
-func (p *Policy) HasPredefinedRole(name string) bool {
-	return len(p.find(name).nativeRanges(command.RoleRead)) > 0
-}
-
 // SameReads reports whether p and other let the named user read the same keys of the etcd key space.
 func (p *Policy) SameReads(other *Policy, name string) bool {
 	if p == other || p.Open() || other.Open() {

@@ -144,6 +144,9 @@ func (p *Policy) AddedThroughEtcd(name string) bool {
 	return u != nil && u.origin != addedNatively
 }
 
+// AddedNatively reports whether the named user exists, and was added in any other way.
+func (p *Policy) AddedNatively(name string) bool { return p.HasUser(name) && !p.AddedThroughEtcd(name) }
+
 // Roles returns the sorted names of the roles that have been created.
 func (p *Policy) Roles() (names []string) {
 	for _, r := range p.namedRoles() {

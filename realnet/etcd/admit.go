@@ -44,7 +44,7 @@ func (c *conn) Admit(ctx context.Context, method string) (transport.Call, error)
 	call.openEnded.Release()
 	switch {
 	case !call.hadRole && needsRole(method) && s.followsMaster():
-		err = s.denial(&call.caller, method)
+		err = s.denial(&call.caller)
 	case err == errTooManyStreams:
 		s.warnings.Warn("refused a watch, a keep-alive stream or a wait for a lock, because too many are open",
 			"client", call.account.Client(), "method", method,

@@ -172,7 +172,7 @@ func (p *passwordCache) check(policy *auth.Policy, name, password string, origin
 	cached := p.entries[name]
 	p.mu.Unlock()
 	if !hmac.Equal(cached.digest, digest) || !policy.Accepts(cached.login) {
-		login := auth.Login{User: name, Key: policy.PasswordHash(name).Derive(password)}
+		login := auth.Login{User: name, Key: policy.Derive(name, password)}
 		if !policy.Accepts(login) {
 			return auth.Login{}, false
 		}

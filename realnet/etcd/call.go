@@ -27,6 +27,8 @@ type caller struct {
 	account *guard.Account // pays for the call
 	token   *string        // nil if the call has none
 	session *session       // nil unless the token has been verified
+	// ignoredByEtcd is true if the connection has a certificate from which etcd would not take the user of this call.
+	ignoredByEtcd bool
 	// tokenIssued is the time of the login in Unix milliseconds, if session is not nil.
 	tokenIssued int64
 	// response pays for the result of the call's latest read or update, until it is sent. It is nil
@@ -130,7 +132,7 @@ func (c *call) serve(ctx context.Context, desc grpc.StreamDesc) error {
 	}
 	err := s.clientError(c.method, s.serveInSession(served, c.method, desc))
 	if errors.Is(err, rpctypes.ErrGRPCPermissionDenied) {
-		return s.denial(&c.caller, c.method)
+		return s.denial(&c.caller)
 	}
 	return s.explainLimit(&c.caller, err)
 }
@@ -147,7 +149,7 @@ func (s *Server) checkRole(ctx context.Context, c *caller, method string) error 
 	}
 	defer view.Release()
 	if !view.Policy().HasRole(c.user) {
-		return rpctypes.ErrGRPCPermissionDenied
+		return s.denial(c)
 	}
 	return nil
 }

@@ -86,7 +86,7 @@ func (s *Server) Defragment(ctx context.Context, _ *pb.DefragmentRequest) (*pb.D
 
 // requireAdmin returns an error unless the caller has the admin role on all keys.
 func (s *Server) requireAdmin(ctx context.Context) error {
-	view, err := s.serializableView(ctx)
+	view, err := s.view(ctx, true)
 	if err != nil {
 		return err
 	}

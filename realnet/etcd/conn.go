@@ -20,8 +20,7 @@ type conn struct {
 	user   string // user named by the client certificate, or command.Anonymous
 	// unidentified is true if the port needs an identity and the client presented no certificate. Only
 	// a token then gives access, whatever the policy grants to command.Anonymous.
-	unidentified  bool
-	ignoredByEtcd bool // see tlslistener.Conn
+	unidentified bool
 
 	slot    guard.Slot
 	account *guard.Account
@@ -48,7 +47,7 @@ func (s *Server) newConn(nc net.Conn) *conn {
 	identity := tlslistener.Describe(nc).Identity
 	c := &conn{Conn: nc, server: s, pacer: guard.PacerOf(nc), user: command.UserNamed(identity.Name)}
 	c.unidentified = s.cfg.NeedsIdentity && !identity.Verified
-	c.ignoredByEtcd = tlslistener.Describe(nc).IgnoredByEtcd
+
 	c.account = s.cfg.Gate.Open(c.user, nc.RemoteAddr(), c.hasRole)
 	c.pacer.SetCaller(c.user, c.hasRole)
 	c.ctx, c.end = context.WithCancel(s.ctx)
@@ -66,7 +65,8 @@ func (s *Server) stallTime() time.Duration {
 // hasRole reports whether the client may use more than a minimum of the node's resources.
 func (c *conn) hasRole() bool {
 	policy := c.server.node.Policy()
-	return !c.unidentified && policy.HasRole(c.userIn(policy))
+	return !c.unidentified && policy.HasRole(c.user) &&
+		(policy.Open() || !tlslistener.Describe(c.Conn).IgnoredByEtcd || policy.AddedNatively(c.user))
 }
 
 // slotCaller returns the identity under which the connection holds its slot. A policy that is still

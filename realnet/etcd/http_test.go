@@ -322,7 +322,7 @@ func testHTTPRoles(t *testing.T, c *cluster) {
 
 	require.Regexp(t, "^200 ", c.dialWeb(0, "root").post("/v3/kv/put", putJSON(1)))
 	mallory := c.dialWeb(0, "mallory")
-	require.Regexp(t, "^403 .*permission denied", mallory.post("/v3/kv/put", putJSON(1<<20)))
+	require.Regexp(t, "^400 .*user name is empty", mallory.post("/v3/kv/put", putJSON(1<<20)))
 	require.Regexp(t, "^200 ", mallory.get("/readyz"))
 	require.Regexp(t, "^200 ", mallory.get("/metrics"))
 	mallory.send(chunkedHeader("/v3/watch"))

@@ -14,6 +14,8 @@ import (
 
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/transport"
+	"github.com/openvstorage/arakoon-go/realnet/internal/tlslistener"
 )
 
 // The user of a call is the user of its token. Without a token, it is the user of the connection's
@@ -26,18 +28,36 @@ import (
 // block.
 func (c *conn) newCaller(ctx context.Context) caller {
 	policy := c.server.node.Policy()
-	call := caller{conn: c, user: c.userIn(policy), account: c.account, token: tokenOf(ctx)}
+	call := caller{conn: c, account: c.account, token: tokenOf(ctx)}
+	certificate := tlslistener.Describe(c.Conn)
+	viaGateway := len(metadata.ValueFromIncomingContext(ctx, transport.GatewayKey)) > 0
+	call.ignoredByEtcd = certificate.IgnoredByEtcd || viaGateway && certificate.Identity.Verified
+	call.user = call.userWithoutToken(policy)
 	call.joinSession(policy)
 	return call
 }
 
-// userIn returns the user of the calls without a token. An open policy may be stale, so it does not show that a
-// certificate which etcd would ignore can be used.
-func (c *conn) userIn(policy *auth.Policy) string {
-	if c.ignoredByEtcd && (policy.Open() || policy.AddedThroughEtcd(c.user)) {
+// userWithoutToken returns the user as whom the connection's certificate identifies the caller. If etcd would ignore the
+// certificate, it identifies only a user who was added natively. Any other name could come to belong to a user of etcd
+// while the call is in flight, or may do so already on a node with a more recent policy.
+func (c *caller) userWithoutToken(policy *auth.Policy) string {
+	if c.ignoredByEtcd && !policy.AddedNatively(c.conn.user) {
 		return command.Anonymous
 	}
-	return c.user
+	return c.conn.user
+}
+
+// checkIdentity returns etcd's error if the credential of an identified caller is no longer valid. A client can delay
+// its request after the call has begun, so each policy that authorizes the call must pass this check.
+func (c *caller) checkIdentity(policy *auth.Policy) error {
+	switch {
+	case !c.session.validIn(policy):
+		return rpctypes.ErrGRPCInvalidAuthToken
+	case c.session == nil && c.user != command.Anonymous && c.user != c.userWithoutToken(policy):
+		return rpctypes.ErrGRPCUserEmpty
+	default:
+		return nil
+	}
 }
 
 // tokenOf returns the token in the metadata of a call, or nil if the call has none.
@@ -94,7 +114,7 @@ func (s *Server) identify(ctx context.Context, method string) error {
 	if err != nil {
 		return err
 	}
-	c.user = c.conn.userIn(policy)
+	c.user = c.userWithoutToken(policy)
 	c.joinSession(policy)
 	if c.session != nil {
 		return nil
@@ -110,9 +130,9 @@ func (c *caller) checkCredentials(policy *auth.Policy, method string) error {
 		return rpctypes.ErrGRPCInvalidAuthToken
 	case c.conn.unidentified:
 		return rpctypes.ErrGRPCUserEmpty
-	case c.conn.ignoredByEtcd && !policy.Open() && !policy.HasUser(c.user) && needsRole(method):
-		return rpctypes.ErrGRPCUserEmpty // a client that has a password then logs in
-	case c.user != command.Anonymous || policy.Open() || policy.HasUser(command.Anonymous) || needsNoUser(method):
+	case c.user != c.conn.user && !policy.Open() && needsRole(method):
+		return rpctypes.ErrGRPCUserEmpty // the certificate is ignored, and a client that has a password then logs in
+	case c.conn.user != command.Anonymous || policy.Open() || policy.HasUser(command.Anonymous) || needsNoUser(method):
 		return nil
 	default:
 		return rpctypes.ErrGRPCUserEmpty
@@ -121,11 +141,11 @@ func (c *caller) checkCredentials(policy *auth.Policy, method string) error {
 
 // denial returns the error for a caller that has been denied, according to the local policy. Access control may have
 // been turned on since the call began, and the client must then be made to log in.
-func (s *Server) denial(c *caller, method string) error {
+func (s *Server) denial(c *caller) error {
 	if c.session != nil {
 		return rpctypes.ErrGRPCPermissionDenied
 	}
-	return cmp.Or(c.checkCredentials(s.node.Policy(), method), rpctypes.ErrGRPCPermissionDenied)
+	return cmp.Or(c.checkCredentials(s.node.Policy(), pb.KV_Range_FullMethodName), rpctypes.ErrGRPCPermissionDenied)
 }
 
 // needsNoUser reports whether a port that admits anonymous clients serves a method to them even if

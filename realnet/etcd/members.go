@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -124,7 +125,7 @@ func (s *Server) authorizeMemberChange(ctx context.Context) error {
 	case c.session == nil && c.conn.user == command.Anonymous && s.cfg.AdminNeedsIdentity:
 		return rpctypes.ErrGRPCPermissionDenied
 	default:
-		return policy.Require(c.user, command.Grant{Role: command.RoleAdmin})
+		return cmp.Or(c.checkIdentity(policy), policy.Require(c.user, command.Grant{Role: command.RoleAdmin}))
 	}
 }
 

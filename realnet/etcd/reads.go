@@ -11,20 +11,22 @@ import (
 )
 
 // view returns a view of the local state machine for a serializable or linearizable read. The
-// caller must release it. A linearizable read also verifies the token of the call.
-func (s *Server) view(ctx context.Context, serializable bool) (*kvstore.View, error) {
+// caller must release it. It also verifies the credential of the call in that view.
+func (s *Server) view(ctx context.Context, serializable bool) (view *kvstore.View, err error) {
 	if serializable {
-		return s.serializableView(ctx)
+		view, err = s.serializableView(ctx)
+	} else if err = s.awaitKeySpace(ctx); err == nil {
+		view, err = s.linearizableView(ctx)
 	}
-	if err := s.awaitKeySpace(ctx); err != nil {
+	c, isCall := ctx.Value(callerKey{}).(*caller)
+	if err != nil || !isCall {
+		return view, err
+	}
+	if err := c.checkIdentity(view.Policy()); err != nil {
+		view.Release()
 		return nil, err
 	}
-	view, err := s.linearizableView(ctx)
-	if c, isCall := ctx.Value(callerKey{}).(*caller); err == nil && isCall && !c.session.validIn(view.Policy()) {
-		view.Release()
-		return nil, rpctypes.ErrGRPCInvalidAuthToken
-	}
-	return view, err
+	return view, nil
 }
 
 // awaitKeySpace waits until this node has applied the update with which the master enables the etcd

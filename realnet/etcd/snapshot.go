@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -99,7 +100,8 @@ func (s *Server) admitSnapshot(ctx context.Context) (core.Instance, error) {
 
 // authorizeSnapshot checks the caller's role against this node's latest policy.
 func (s *Server) authorizeSnapshot(ctx context.Context) error {
-	return s.node.Policy().Require(callerOf(ctx).user, command.Grant{Role: command.RoleAdmin})
+	c, policy := callerOf(ctx), s.node.Policy()
+	return cmp.Or(c.checkIdentity(policy), policy.Require(c.user, command.Grant{Role: command.RoleAdmin}))
 }
 
 // sendSnapshot sends a snapshot of the given size and closes it. As in etcd, the checksum has its own

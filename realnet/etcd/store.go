@@ -175,10 +175,7 @@ func (s *Server) authorizeInView(ctx context.Context, request mvcc.Request, seri
 		return "", err
 	}
 	defer view.Release()
-	// The view may already hold a newer password than the one with which the caller has logged in.
-	if !c.session.validIn(view.Policy()) {
-		return "", rpctypes.ErrGRPCInvalidAuthToken
-	}
+
 	if namesPassword {
 		password = view.Policy().PasswordHash(c.user).Fingerprint()
 	}

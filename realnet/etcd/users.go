@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
@@ -166,8 +167,7 @@ func (s *Server) policyForAdmin(ctx context.Context) (*auth.Policy, error) {
 		return nil, errStarting
 	case policy.Open():
 		return policy, nil
-	case c.conn.ignoredByEtcd && !policy.HasUser(c.user):
-		return nil, rpctypes.ErrGRPCUserEmpty
+
 	case c.user != command.Anonymous && !policy.HasUser(c.user):
 		return policy, auth.ErrUserNotFound
 	default:
@@ -189,7 +189,8 @@ func (s *Server) changeUsers(ctx context.Context, call command.AuthCall, passwor
 	}
 	if err == nil {
 		update := command.Encode(s.sign(ctx, call, policy.PasswordHash(c.user).Fingerprint()))
-		_, err = s.propose(ctx, replica.Request{Update: update, NeedsVersion: command.AuthCallSince})
+		_, err = s.propose(ctx, replica.Request{Update: update, NeedsVersion: command.AuthCallSince,
+			Demand: kvstore.DemandOf(call, nil)})
 	}
 	refusal, refused := errors.AsType[*command.Error](err)
 	switch {

@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -23,6 +24,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/client"
@@ -105,6 +107,35 @@ func TestUsers_OfEtcdGetOnlyWhatEtcdWouldGiveThem(t *testing.T) {
 	require.NoError(t, putAs(c.withToken(alice), conn, "b"))
 	require.NoError(t, c.nativeClient("nobody", "").Set(c.ctx, "k", nil))
 	require.Contains(t, c.servers[follower].Protection().Open[0], "access control is off")
+}
+
+func TestCredentials_AreCheckedAgainWhenTheRequestArrives(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, guard.Limits{}, func(cfg *server.Config) { cfg.TLS.EtcdIgnoresNames = true })
+	conn := c.dial(0, "operator")
+	users := pb.NewAuthClient(conn)
+	c.enableLikeEtcd(conn)
+	root, err := logIn(c.ctx, conn, "root", "root's")
+	require.NoError(t, err)
+	alice, err := logIn(c.ctx, conn, "alice", "secret")
+	require.NoError(t, err)
+	hold := func(ctx context.Context, method string) (finish func(request any) error) {
+		stream, err := conn.NewStream(ctx, &grpc.StreamDesc{}, method)
+		require.NoError(t, err)
+		return func(request any) error {
+			_ = stream.SendMsg(request) // RecvMsg returns the status
+			return stream.RecvMsg(&emptypb.Empty{})
+		}
+	}
+	read := hold(c.withToken(alice), pb.KV_Range_FullMethodName)
+	list := hold(c.ctx, pb.Auth_UserList_FullMethodName)
+
+	asRoot := c.withToken(root)
+	c.succeeds(users.UserChangePassword(asRoot, &pb.AuthUserChangePasswordRequest{Name: "alice"}))
+	c.succeeds(users.UserAdd(asRoot, &pb.AuthUserAddRequest{Name: "operator", Options: &authpb.UserAddOptions{NoPassword: true}}))
+	c.succeeds(users.UserGrantRole(asRoot, &pb.AuthUserGrantRoleRequest{User: "operator", Role: "root"}))
+	require.ErrorIs(t, read(&pb.RangeRequest{Key: []byte("a/1"), Serializable: true}), rpctypes.ErrGRPCInvalidAuthToken)
+	require.ErrorIs(t, list(&pb.AuthUserListRequest{}), rpctypes.ErrGRPCUserEmpty)
 }
 
 func TestAuthDisable_DoesNotBringBackTheInitialAdmin(t *testing.T) {
@@ -192,18 +223,25 @@ func TestRevocation_AnOutsideCAMayIssueNewKeysButNotTheRevokedOne(t *testing.T) 
 	require.NoError(t, read(follower, stolen)) // the key is in no log entry, and the master has not seen it
 	require.NoError(t, read(master, c.tlsOf("alice").Certificates[0]))
 
+	unseenKey := newKey(t)
+	unseen := ca.issue(unseenKey)
 	pinned := ca.issue(newKey(t))
+
 	require.NoError(t, c.root.Admin().PinCertificates(c.ctx, "alice", pinned.Leaf))
 	revokedAt := time.Now().Unix()
-	nettest.Eventually(t, "the follower reports the key, and the second of the revocation is over", func() bool {
-		again := command.Certificate{Key: command.FingerprintsOf(stolen.Leaf.RawSubjectPublicKeyInfo),
-			Issuers: command.FingerprintsOf(stolen.Leaf.RawIssuer), Issued: revokedAt + 1}
-		return c.servers[master].Policy().Revokes("alice", again) && time.Now().Unix() > revokedAt
-	})
+	require.Error(t, read(master, unseen))
+	for _, revoked := range []tls.Certificate{stolen, unseen} {
+		nettest.Eventually(t, "the key is reported, and the second of the revocation is over", func() bool {
+			again := command.Certificate{Key: command.FingerprintsOf(revoked.Leaf.RawSubjectPublicKeyInfo),
+				Issuers: command.FingerprintsOf(revoked.Leaf.RawIssuer), Issued: revokedAt + 1}
+			return c.servers[master].Policy().Revokes("alice", again) && time.Now().Unix() > revokedAt
+		})
+	}
 
 	require.NoError(t, read(master, pinned))
 	require.NoError(t, read(master, ca.issue(newKey(t))))
 	require.Error(t, read(master, stolen))
 	require.Error(t, read(master, ca.issue(stolenKey)))
+	require.Error(t, read(master, ca.issue(unseenKey)))
 	require.Error(t, read(master, c.tlsOf("alice").Certificates[0]))
 }

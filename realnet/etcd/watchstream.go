@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -122,12 +123,13 @@ func (ws *watchStream) receive(requests chan<- *pb.WatchRequest) error {
 // check returns an error if this node should no longer serve the stream, so that the client
 // reconnects to another node.
 func (ws *watchStream) check() error {
+	c, policy := ws.caller, ws.server.node.Policy()
 	switch s := ws.server; {
 	case ws.consumer.InDoubt():
 		return errNoState
-	case !ws.caller.session.validIn(s.node.Policy()):
+	case !c.session.validIn(policy):
 		return rpctypes.ErrGRPCInvalidAuthToken
-	case ws.caller.session == nil && ws.caller.checkCredentials(s.node.Policy(), pb.Watch_Watch_FullMethodName) != nil:
+	case c.session == nil && cmp.Or(c.checkIdentity(policy), c.checkCredentials(policy, pb.Watch_Watch_FullMethodName)) != nil:
 		return errMustLogIn
 	case !s.followsMaster() && requiresMaster(ws.ctx):
 		return rpctypes.ErrGRPCNoLeader

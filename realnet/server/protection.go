@@ -383,7 +383,7 @@ const (
 	warnPlaintextPasswords = "passwords are accepted without TLS: anyone who can observe the network can read them, and the tokens that replace them. Next: enable TLS, then set new passwords"
 	warnNoUsers            = "the cluster has no users: anyone who connects can read, write and administer it. Next: connect with a client certificate and run arakoon user add NAME, with the name in that certificate"
 	warnNotEnforced        = "the cluster has users, but access control is off: every client that can connect can read, " +
-		"write and administer it. Next: etcdctl auth enable"
+		"write and administer it. Next: give the user root the role root, and run etcdctl auth enable"
 	warnNoUsersWithTLS = "the cluster has no users: anyone with a certificate can read, write and administer it. Next: arakoon user add NAME, with the name in your own certificate"
 )
 

@@ -357,10 +357,7 @@ func revokeTokens(ctx context.Context, a *term.App, cfg *config.Config, password
 		}
 		// The list shows the tokens of other users only to an admin on all keys, and shows such an
 		// admin to no other user.
-		isAdmin := func(u clusterinfo.User) bool {
-			return slices.Contains(u.Grants, clusterinfo.Grant{Role: clusterinfo.RoleAdmin})
-		}
-		if len(users) > 0 && !users[0].Unenforced && !slices.ContainsFunc(users, isAdmin) {
+		if len(users) > 0 && !users[0].Unenforced && !slices.ContainsFunc(users, isClusterAdmin) {
 			return errors.New("the certificate in use lacks the role admin on all keys")
 		}
 		for _, u := range users {

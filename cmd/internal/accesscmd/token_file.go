@@ -17,7 +17,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/safepath"
 )
 
-// addUser adds a user, and warns if the user exists. If the cluster has neither TLS nor users, the user
+// addUser adds a user, and warns if the user exists. If the cluster has neither TLS nor an admin, the user
 // gets the token in --token-file.
 func addUser(ctx context.Context, a *term.App, c *client.Client, cfg *config.Config, name string) error {
 	users, err := c.Admin().Users(ctx)
@@ -25,7 +25,11 @@ func addUser(ctx context.Context, a *term.App, c *client.Client, cfg *config.Con
 		a.PrintWarnings([]string{"the user " + name + " already exists, and keeps its credentials and its roles " +
 			"on other prefixes. Next: check the result with arakoon user list"})
 	}
-	if a.Flags.TokenFile == "" || cfg.TLS.Service || len(users) > 0 {
+	isFirst := len(users) == 0 || users[0].Unenforced && !slices.ContainsFunc(users, isClusterAdmin)
+	if !isFirst && users[0].Unenforced {
+		a.PrintWarnings([]string{warnNotEnforced})
+	}
+	if a.Flags.TokenFile == "" || cfg.TLS.Service || !isFirst {
 		// A caller who may not list the users gets here too, so that the audit log records the attempt.
 		return c.Admin().AddUser(ctx, name)
 	}
@@ -47,6 +51,13 @@ func addUser(ctx context.Context, a *term.App, c *client.Client, cfg *config.Con
 	a.PrintWarnings([]string{fmt.Sprintf("the cluster now denies every command without a token. "+
 		"Keep a copy of %s, which holds the token of its only admin", a.Flags.TokenFile), warnPlaintextSecrets})
 	return nil
+}
+
+const warnNotEnforced = "access control is off, so every client that can connect has full access. " +
+	"Next: give the user root the role root, and run etcdctl auth enable"
+
+func isClusterAdmin(u clusterinfo.User) bool {
+	return slices.Contains(u.Grants, clusterinfo.Grant{Role: clusterinfo.RoleAdmin})
 }
 
 func createTokenFile(path, token string) error {

@@ -317,8 +317,7 @@ func listCommand(a *term.App, parent, short string, print func([]clusterinfo.Use
 						"so every client that can connect has full access. Next: arakoon user add NAME, " +
 						"with the name in your own certificate"})
 				} else if users[0].Unenforced {
-					a.PrintWarnings([]string{"access control is off, so every client that can connect has full access. " +
-						"Next: etcdctl auth enable"})
+					a.PrintWarnings([]string{warnNotEnforced})
 				}
 				return print(users)
 			})

@@ -25,7 +25,7 @@ func userPasswordCommand(a *term.App) *cobra.Command {
 prompts for the password, or reads it as one line from standard input if that is not a
 terminal. The cluster receives only a salted hash. Setting or removing a password ends
 the user's logins, including their watches. A user with any role can set its own
-password, unless it was added through etcd's API.`,
+password, unless it was added through etcd's API or has logged in with --user.`,
 		Example: "  arakoon user passwd patroni\n  arakoon user passwd patroni < password.txt\n  arakoon user passwd patroni --remove",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -79,8 +79,8 @@ func (l *login) renew() (err error) {
 			return err
 		}
 	}
-	return fmt.Errorf("--user: cannot log in, which requires a master and the etcd port of a node: %w: %w",
-		client.ErrUnavailable, err)
+	return term.ExitErrorf(term.ExitUnavailable, "--user: cannot log in: %v. Next: check that the cluster has a master "+
+		"and an etcd port, or use a certificate or a token, which need neither", err)
 }
 
 func (l *login) renewAt(address string) error {

@@ -122,8 +122,9 @@ func NextStep(err error) string {
 	case errors.Is(err, client.ErrDenied) && strings.Contains(err.Error(), "anonymous is not a known user"):
 		return "connect with a certificate (--tls-cert) or a password (--user), " +
 			"or on a cluster without TLS with an existing file that holds a user's token (--token-file)"
-	case errors.Is(err, client.ErrDenied):
-		return "your user name is the name in your certificate (--tls-cert); an admin can add the user (user add) and grant roles (user role)"
+	case errors.Is(err, client.ErrDenied) && !strings.Contains(err.Error(), "Next: "):
+		return "your user name is the name in your certificate (--tls-cert) or in --user; " +
+			"an admin can add the user (user add) and grant roles (user role)"
 	case errors.Is(err, client.ErrTLS) && errors.As(err, &mistake) && mistake.Reason == certs.PeerUsesTLS:
 		return "to connect with TLS, pass the cluster's CA certificate with --tls-ca-cert and your own certificate with --tls-cert"
 	case errors.Is(err, client.ErrWrongCluster) && !strings.Contains(err.Error(), "Next: "):

@@ -89,7 +89,7 @@ func (p *Port) serverConfig(b *certs.Bundle, conn *Conn) *tls.Config {
 			conn.Certificate = certificateOf(id)
 			conn.IgnoredByEtcd = p.cfg.EtcdIgnoresNames || id.Leaf.Subject.CommonName == ""
 		}
-		if err := conn.CheckRevoked(); err != nil {
+		if err := p.refuseRevoked(conn); err != nil {
 			return err
 		}
 		if p.cfg.Mutual {

@@ -27,8 +27,8 @@ type UsedCertificate struct {
 // maxUsedCertificates limits the memory for UsedCertificates, and the size of the reports that contain them.
 const maxUsedCertificates = 1000
 
-// UsedCertificates returns the certificates with which clients have connected. Beyond maxUsedCertificates, the oldest
-// are omitted.
+// UsedCertificates returns the certificates with which clients have connected, or were refused as revoked. Beyond
+// maxUsedCertificates, the oldest are omitted.
 func (p *Port) UsedCertificates() []UsedCertificate {
 	p.verified.mu.Lock()
 	defer p.verified.mu.Unlock()
@@ -70,18 +70,35 @@ func (p *Port) track(c *Conn) bool {
 		verified.open = map[*Conn]struct{}{}
 	}
 	verified.open[c] = struct{}{}
-	id := &c.Identity
-	if !slices.ContainsFunc(verified.used, func(u UsedCertificate) bool { return u.Digest == id.Digest }) {
-		excess := max(0, len(verified.used)+1-maxUsedCertificates)
-		verified.used = append(verified.used[excess:],
-			UsedCertificate{Certificate: c.Certificate, Name: id.Name, Digest: id.Digest, Expires: id.Leaf.NotAfter})
-	}
+	verified.remember(c)
 	c.onClose = func() {
 		verified.mu.Lock()
 		defer verified.mu.Unlock()
 		delete(verified.open, c)
 	}
 	return true
+}
+
+// remember adds the certificate of c to the used ones. v.mu must be held.
+func (v *verifiedConns) remember(c *Conn) {
+	id := &c.Identity
+	if !slices.ContainsFunc(v.used, func(u UsedCertificate) bool { return u.Digest == id.Digest }) {
+		excess := max(0, len(v.used)+1-maxUsedCertificates)
+		v.used = append(v.used[excess:],
+			UsedCertificate{Certificate: c.Certificate, Name: id.Name, Digest: id.Digest, Expires: id.Leaf.NotAfter})
+	}
+}
+
+// refuseRevoked is like CheckRevoked during the handshake. It remembers a revoked certificate, whose key the cluster may
+// not know yet.
+func (p *Port) refuseRevoked(c *Conn) error {
+	err := c.CheckRevoked()
+	if err != nil {
+		p.verified.mu.Lock()
+		defer p.verified.mu.Unlock()
+		p.verified.remember(c)
+	}
+	return err
 }
 
 // CloseRevoked closes the open connections for which Config.Revoked returns an error.

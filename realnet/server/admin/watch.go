@@ -2,6 +2,7 @@ package admin
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -41,8 +42,9 @@ func (s *Server) watch(w http.ResponseWriter, r *http.Request) {
 	}
 	out := &watchResponse{w: w, conn: connectionOf(r), token: from}
 	out.end(s.clients.Watch(r.Context(), out.conn.Conn, user, prefix, from, func(batches []watch.Batch, written func(int)) error {
-		if _, err := s.authorizeRead(r); err != nil { // recheck, because the token may have been revoked
-			return &command.Error{Code: command.CodeDenied, Message: err.Error()}
+		// The token may have been revoked, or the certificate may no longer identify the user.
+		if current, err := s.authorizeRead(r); err != nil || current != user {
+			return &command.Error{Code: command.CodeDenied, Message: cmp.Or(err, errNoIdentity).Error()}
 		}
 		out.written = written
 		return out.write(batches)

@@ -217,7 +217,7 @@ func (s *session) checkFirstUser(u command.Update) error {
 	if _, withToken := u.(command.AddFirstUser); withToken && s.server.cfg.Encrypted {
 		return command.Errorf(command.CodeBadInput, "the client port uses TLS, so the first user must have a certificate: connect with that certificate and without a token")
 	}
-	if _, adds := u.(command.AddUser); !adds || !tlslistener.Describe(s.nc).Identity.Node || s.server.backend.Policy().Len() > 0 {
+	if _, adds := u.(command.AddUser); !adds || !tlslistener.Describe(s.nc).Identity.Node || !s.server.backend.Policy().AwaitsFirstAdmin() {
 		return nil
 	}
 	if members := s.server.cfg.Members(); members.Find(s.user) == nil {

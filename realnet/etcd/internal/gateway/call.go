@@ -66,7 +66,7 @@ func newHTTPCall(w http.ResponseWriter, r *http.Request) *httpCall {
 
 // run admits the call and runs its handler.
 func (call *httpCall) run(ctx context.Context, method string, desc grpc.StreamDesc) error {
-	ctx = metadata.NewIncomingContext(ctx, call.metadata)
+	ctx = metadata.NewIncomingContext(ctx, metadata.Join(call.metadata, metadata.Pairs(transport.GatewayKey, "*/*")))
 	admitted, err := call.conn.client.Admit(ctx, method)
 	if err != nil {
 		return err

@@ -16,6 +16,9 @@ import (
 // served. It bounds the number of requests, as the connection slots do for HTTP/1.
 const HTTPMethod = "/arakoon.HTTP/Request"
 
+// GatewayKey is the key in the metadata that marks a call which arrived as JSON. As in etcd, a gRPC proxy may pass it on.
+const GatewayKey = "grpcgateway-accept"
+
 type exchangeKey struct{}
 
 // WithinExchange marks the context of a request that has been admitted as HTTPMethod.
