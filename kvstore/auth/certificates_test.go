@@ -91,6 +91,16 @@ func TestApply_AdminsOfPrefixesCannotFillThePolicy(t *testing.T) {
 	require.Equal(t, []int{14, 14, 14, 0, 0}, granted)
 }
 
+func TestSetCertificates_EndsARevocationWhileThereAreNoUsers(t *testing.T) {
+	p, err := after(t, likeEtcd(t), disable).Apply(command.Anonymous, withKey("other", command.RemoveUser{Name: Root}))
+	require.NoError(t, err)
+	require.True(t, p.Revokes(Root, certificate("old")))
+	p, err = p.Apply(command.Anonymous, withKey("other", command.SetCertificates{User: Root}))
+	require.NoError(t, err)
+	require.False(t, p.Revokes(Root, certificate("old")))
+	require.True(t, p.Open())
+}
+
 func TestTimedRevocation_AcceptsLaterCertificatesForNewKeys(t *testing.T) {
 	at := func(time int64, c command.UserChange) command.UserChange {
 		wrapped := withKey("root", c).(command.Authenticated)
