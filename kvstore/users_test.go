@@ -172,6 +172,67 @@ func TestUsers_AgreeWithModel(t *testing.T) {
 	})
 }
 
+var (
+	anyEtcdUser = rapid.SampledFrom([]string{"root", "alice", "alice", command.Anonymous, command.EtcdAnonymous, ""})
+	anyEtcdRole = rapid.SampledFrom([]string{"root", "root", "read", "read", "r", "", "arakoon:read", "arakoon:admin",
+		"arakoon:admin:a", `arakoon:write:\x00`, `arakoon:write:\x61`, "arakoon:write:"})
+	anyFingerprint = rapid.SampledFrom([]command.Fingerprints{"", command.FingerprintsOf(nil),
+		command.FingerprintsOf([]byte{1})})
+	anyCertificate = rapid.Custom(func(t *rapid.T) command.Certificate {
+		return command.Certificate{Key: command.FingerprintsOf([]byte("k")[:rapid.IntRange(0, 1).Draw(t, "key")]),
+			Issuers: anyFingerprint.Draw(t, "issuer"), Issued: rapid.Int64Range(0, 3).Draw(t, "issued")}
+	})
+	anyAuthCall = rapid.Custom(func(t *rapid.T) command.Update {
+		ends := rapid.SampledFrom([]string{"", "\x00", "a", "b"})
+		cost := rapid.SampledFrom([]int{10, 10, 16, 17}).Draw(t, "cost")
+		c := command.AuthCall{
+			Op:   command.AuthOp(rapid.IntRange(int(command.AuthEnable), int(command.RevokeKey)).Draw(t, "op")),
+			User: anyEtcdUser.Draw(t, "user"), Role: anyEtcdRole.Draw(t, "role"),
+			Permission: command.Permission{Access: command.Access(rapid.IntRange(0, 4).Draw(t, "access")),
+				Key: ends.Draw(t, "key"), End: ends.Draw(t, "end")},
+			NoPassword: rapid.Bool().Draw(t, "no password"),
+			Bcrypt:     rapid.SampledFrom([]string{fmt.Sprintf("$2a$%d$%053d", cost, 0), "", "x"}).Draw(t, "bcrypt"),
+			Hash:       rapid.SampledFrom([][]byte{nil, passwordHash[:], passwordHash[1:]}).Draw(t, "hash"),
+		}
+		if c.Op == command.RevokeKey {
+			c.Hash = []byte(anyCertificate.Draw(t, "certificate").Key)
+		}
+		return c
+	})
+	anyAuthenticatedChange = rapid.Custom(func(t *rapid.T) command.Update {
+		user := anyUser.Draw(t, "user")
+		changes := []command.UserChange{anyUserChange.Draw(t, "change").(command.UserChange), command.RemoveUser{Name: user},
+			command.SetCertificates{User: user, Keys: anyFingerprint.Draw(t, "keys")}}
+		a := command.Authenticated{UserChange: rapid.SampledFrom(changes).Draw(t, "wrapped"),
+			Authorities: anyFingerprint.Draw(t, "authorities"), Time: rapid.Int64Range(0, 2).Draw(t, "time")}
+		switch rapid.IntRange(0, 2).Draw(t, "credential") {
+		case 0:
+			a.Certificate = anyCertificate.Draw(t, "certificate")
+		case 1:
+			a.TokenHash = tokenHash
+		}
+		return a
+	})
+)
+
+// Unlike TestUsers_AgreeWithModel, this test spends much of its time with access control turned off.
+func TestUsers_AuthCallsAndRevocationsAgreeWithModel(t *testing.T) {
+	anyChange := rapid.OneOf(anyAuthCall, anyAuthCall, anyAuthenticatedChange, anyUserChange)
+	rapid.Check(t, func(t *rapid.T) {
+		store, twin := New(Options{}), model.New(nil)
+		for range 40 {
+			user := anyUser.Draw(t, "caller")
+			write := command.UpdateAs{User: user, Update: set("a", "1"), Certificate: anyCertificate.Draw(t, "certificate")}
+			change := command.UpdateAs{User: user, Update: anyChange.Draw(t, "change")}
+			applyBoth(t, store, twin, []command.Update{change, write})
+			q := command.QueryAs{User: user, Query: command.ListUsers{}}
+			if got, want := view(store).Query(q), twin.Query(q); !model.QueryResultAgrees(got, want) {
+				t.Fatalf("%#v: store %v, model %v", q, got, want)
+			}
+		}
+	})
+}
+
 func TestGrows_UnwrapsUpdateAs(t *testing.T) {
 	require.True(t, grows(command.UpdateAs{Update: set("k", "v")}))
 	require.False(t, grows(command.UpdateAs{Update: command.SetToken{Hash: tokenHash}}))

@@ -7,6 +7,10 @@
 // It shares only package command with the real store, so that a bug in the store is not reproduced
 // here. For the same reason, it reimplements the rules for users and roles from package auth.
 //
+// Those rules include the calls of etcd's Auth service. Access control can be turned off and on again, so a model with
+// users may be open. Named roles give no access to native keys. [Model.RightsOf] returns their permissions, which
+// package revisions applies to the etcd key space. The limits on the size of users and roles are not modelled.
+//
 // # Histories
 //
 // A history is a list of [Op] values. Each records a client's request, its response, and the times
@@ -35,6 +39,7 @@
 //
 //	model.go, update.go, query.go        the model
 //	store.go, users.go, permissions.go   users and access control
+//	authcalls.go                         named roles, and the calls of etcd's Auth service
 //	certificates.go                      the rules for certificates and for the last admin's credentials
 //	footprint.go                         the keys that a command accesses
 //	fence.go                             the chosen batches that must not be executed

@@ -13,23 +13,25 @@ type store struct {
 	users
 }
 
-func (s store) tables() [6]state {
-	return [...]state{s.content, s.tokens, s.passwords, s.roles, s.pinned, s.pinnedCAs}
+func (s store) tables() [12]state {
+	return [...]state{s.content, s.tokens, s.passwords, s.bcrypts, s.origins, s.roles, s.namedRoles, s.members,
+		s.pinned, s.pinnedCAs, s.pinnedAt, s.revokedKeys}
 }
 
 func (s store) equal(t store) bool {
 	ours, theirs := s.tables(), t.tables()
-	return slices.EqualFunc(ours[:], theirs[:], slices.Equal)
+	return s.enforced == t.enforced && slices.Equal(s.permissions, t.permissions) &&
+		slices.EqualFunc(ours[:], theirs[:], slices.Equal)
 }
 
 // apply checks the caller's permissions and executes a top-level update. It returns the new store
 // and the result.
 func (s store) apply(functions command.Functions, u command.Update) (store, command.Result) {
-	signed, _ := u.(command.UpdateAs)
+	identified := s.holdsCredentials(u)
 	caller, u := command.Caller(u)
 	var r command.Result
 	switch change, isChange := u.(command.UserChange); {
-	case !s.allows(caller, u), signed.Password != "" && !s.hasPassword(caller, signed.Password):
+	case !identified || !s.allows(caller, u):
 		r.Code = command.CodeDenied
 	case isChange:
 		s.users, r.Code = s.change(caller, change)

@@ -11,11 +11,21 @@ import (
 // users holds the user accounts and their roles. Unlike the real store, the model does not limit
 // their size.
 type users struct {
+	enforced  bool  // access control is on
 	tokens    state // maps a user name to its token hash, which is empty if there is no token
-	passwords state // maps a user name to its password hash, if it has one
-	roles     state // maps a grantKey to a role, encoded as one byte
-	pinned    state // maps a name to the keys that are not revoked, if it has revoked certificates
-	pinnedCAs state // maps the same names to the CAs that the revocation covers
+	passwords state // maps the name of a user with a password to its hash, which is empty if only etcd's hash is known
+	bcrypts   state // maps a user name to etcd's hash of its password, if that was set through etcd's API
+	origins   state // maps the name of a user that was added through etcd's API to mayHavePassword or noPassword
+	roles     state // maps a grantKey to a predefined role, encoded as one byte
+
+	namedRoles  state        // holds the names of the roles that were created through etcd's API
+	members     state        // holds the grantKey of a user name and a role name for each named role of a user
+	permissions []permission // of all named roles
+
+	pinned      state // maps a name to the keys that are not revoked, if it has revoked certificates
+	pinnedCAs   state // maps the same names to the CAs that the revocation covers
+	pinnedAt    state // maps those of the names whose revocation has a time to that time, in decimal
+	revokedKeys state // maps the names of pinnedAt to the keys that are refused even in a later certificate
 }
 
 // grantKey returns the key of a user's grant on a prefix. The key is unambiguous because user names
@@ -24,10 +34,16 @@ func grantKey(name, prefix string) string { return name + "\x00" + prefix }
 
 func (us users) exists(name string) bool { return us.tokens.get(name).Some }
 
+// isNative reports whether the named user, which must exist, was added through the native protocol.
+func (us users) isNative(name string) bool { return !us.origins.get(name).Some }
+
+// isAdmin reports whether the named user has the admin role on all keys.
+func (us users) isAdmin(name string) bool { return us.hasRole(name, command.RoleAdmin, "") }
+
 // hasPassword reports whether the named user has the password with the given fingerprint.
 func (us users) hasPassword(name string, fingerprint command.Fingerprints) bool {
 	hash := us.passwords.get(name)
-	return hash.Some && command.FingerprintsOf(hash.Bytes) == fingerprint
+	return len(hash.Bytes) > 0 && command.FingerprintsOf(hash.Bytes) == fingerprint
 }
 
 func (us users) grantsOf(name string) []command.Grant {
@@ -40,7 +56,7 @@ func (us users) grantsOf(name string) []command.Grant {
 	return grants
 }
 
-// hasRole reports whether the user has at least the given role on all keys that begin with the
+// hasRole reports whether the user has at least the given predefined role on all keys that begin with the
 // given prefix.
 func (us users) hasRole(name string, role command.Role, start string) bool {
 	return slices.ContainsFunc(us.grantsOf(name), func(g command.Grant) bool {
@@ -48,51 +64,47 @@ func (us users) hasRole(name string, role command.Role, start string) bool {
 	})
 }
 
-// change applies a change to the users, which the caller must already be authorized to make. It
-// rejects a change that would leave no user with the admin role on all keys.
+// change applies a change to the users, which the caller must already be authorized to make. While access control is
+// on, it rejects a change that would leave no user with the admin role on all keys.
 func (us users) change(caller string, c command.UserChange) (users, command.Code) {
-	if a, ok := c.(command.Authenticated); ok {
-		return us.changeAuthenticated(caller, a)
-	}
-	if _, revokes := c.(command.RevokeLeases); revokes {
+	var next users
+	var code command.Code
+	switch c := c.(type) {
+	case command.Authenticated:
+		return us.changeAuthenticated(caller, c)
+	case command.RevokeLeases:
 		return us, command.CodeOK // package revisions models the leases
+	case command.AuthCall:
+		next, code = us.called(c)
+	case command.AddFirstUser:
+		next, code = us.addedFirst(c)
+	case command.AddUser:
+		next, code = us.added(caller, c.Name)
+	default:
+		next, code = us.changed(c)
 	}
-	if first, ok := c.(command.AddFirstUser); ok {
-		return us.addedFirst(first)
-	}
-	if _, adds := c.(command.AddUser); !adds && !us.exists(c.Subject()) {
-		return us, command.CodeNotFound
-	}
-	next, code := us.changed(caller, c)
 	if code != command.CodeOK {
 		return us, code
 	}
-	if !slices.ContainsFunc(next.tokens.keys(), func(name string) bool { return next.hasRole(name, command.RoleAdmin, "") }) {
+	if next.enforced && !slices.ContainsFunc(next.tokens.keys(), next.isAdmin) {
 		return us, command.CodeBadInput
 	}
 	return next, command.CodeOK
 }
 
-// changed returns the users after applying c. The result is valid only if the returned code is
-// CodeOK.
-func (us users) changed(caller string, c command.UserChange) (users, command.Code) {
+// changed returns the users after applying c, which is a native change of an existing user. The result is valid only
+// if the returned code is CodeOK.
+func (us users) changed(c command.UserChange) (users, command.Code) {
+	if !us.exists(c.Subject()) {
+		return us, command.CodeNotFound
+	}
 	switch c := c.(type) {
-	case command.AddUser:
-		return us.added(caller, c.Name)
 	case command.RemoveUser:
-		us.tokens = us.tokens.with(c.Name, command.None)
-		us.passwords = us.passwords.with(c.Name, command.None)
-		if us.pinned.get(c.Name).Some {
-			us.pinned = us.pinned.with(c.Name, command.Some(nil))
-		}
-		us.roles = us.roles.only(func(key string) bool { return !strings.HasPrefix(key, grantKey(c.Name, "")) })
-		return us, command.CodeOK
+		return us.without(c.Name).withPin(c.Name, "", "", 0), command.CodeOK
 	case command.GrantRole:
 		return us.granted(c.User, c.Grant)
 	case command.RevokeRole:
-		had := slices.Contains(us.grantsOf(c.User), c.Grant)
-		us.roles = us.roles.with(grantKey(c.User, c.Grant.Prefix), command.None)
-		return us, unless(had, command.CodeNotFound)
+		return us.revoked(c.User, c.Grant)
 	case command.SetToken:
 		taken := slices.ContainsFunc(us.tokens, func(p pair) bool { return p.key != c.User && p.value == string(c.Hash) })
 		us.tokens = us.tokens.with(c.User, command.Some(c.Hash))
@@ -104,17 +116,41 @@ func (us users) changed(caller string, c command.UserChange) (users, command.Cod
 	}
 }
 
+// without removes a user with its credentials and roles. It does not revoke any certificate.
+func (us users) without(name string) users {
+	ofOthers := func(key string) bool { return !strings.HasPrefix(key, grantKey(name, "")) }
+	us.tokens = us.tokens.with(name, command.None)
+	us.origins = us.origins.with(name, command.None)
+	us.roles = us.roles.only(ofOthers)
+	us.members = us.members.only(ofOthers)
+	return us.withoutPassword(name)
+}
+
+func (us users) withoutPassword(name string) users {
+	us.passwords = us.passwords.with(name, command.None)
+	us.bcrypts = us.bcrypts.with(name, command.None)
+	return us
+}
+
+// withPassword sets a password natively. From then on, etcd's API can set the password too.
 func (us users) withPassword(c command.SetPassword) (users, command.Code) {
+	us = us.withoutPassword(c.User)
+	if !us.isNative(c.User) {
+		us.origins = us.origins.with(c.User, command.Some([]byte(mayHavePassword)))
+	}
 	if len(c.Hash) == 0 {
-		us.passwords = us.passwords.with(c.User, command.None)
 		return us, command.CodeOK
 	}
-	if len(c.Hash) != 52 || c.User == command.Anonymous {
-		return us, command.CodeBadInput
-	}
-	iterations := binary.LittleEndian.Uint32(c.Hash)
 	us.passwords = us.passwords.with(c.User, command.Some(c.Hash))
-	return us, unless(4096 <= iterations && iterations <= 600_000, command.CodeBadInput)
+	return us, unless(isPasswordHash(c.Hash) && c.User != command.Anonymous, command.CodeBadInput)
+}
+
+func isPasswordHash(hash []byte) bool {
+	if len(hash) != 52 {
+		return false
+	}
+	iterations := binary.LittleEndian.Uint32(hash)
+	return 4096 <= iterations && iterations <= 600_000
 }
 
 func (us users) addedFirst(c command.AddFirstUser) (users, command.Code) {
@@ -143,6 +179,7 @@ func (us users) added(caller, name string) (users, command.Code) {
 		us.tokens = us.tokens.with(name, command.Some(nil))
 	}
 	if first {
+		us.enforced = true
 		return us.granted(name, command.Grant{Role: command.RoleAdmin})
 	}
 	return us, command.CodeOK
@@ -154,11 +191,17 @@ func (us users) granted(name string, g command.Grant) (users, command.Code) {
 	return us, unless(known && len(g.Prefix) <= 1024, command.CodeBadInput)
 }
 
+func (us users) revoked(name string, g command.Grant) (users, command.Code) {
+	had := slices.Contains(us.grantsOf(name), g)
+	us.roles = us.roles.with(grantKey(name, g.Prefix), command.None)
+	return us, unless(had, command.CodeNotFound)
+}
+
 // visibleTo returns the users and grants that a ListUsers query shows to caller.
 func (us users) visibleTo(caller string) []command.User {
 	var list []command.User
 	for _, p := range us.tokens {
-		whole := p.key == caller || us.hasRole(caller, command.RoleAdmin, "")
+		whole := p.key == caller || us.isAdmin(caller) || !us.enforced
 		grants := slices.DeleteFunc(us.grantsOf(p.key), func(g command.Grant) bool {
 			return !whole && !us.hasRole(caller, command.RoleAdmin, g.Prefix)
 		})
@@ -168,6 +211,8 @@ func (us users) visibleTo(caller string) []command.User {
 		}
 		if whole {
 			list[len(list)-1].Certificates = us.certificatesOf(p.key)
+			list[len(list)-1].Roles = us.rolesOf(p.key)
+			list[len(list)-1].Unenforced = !us.enforced
 		}
 	}
 	return list

@@ -20,6 +20,7 @@ import (
 	"slices"
 
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/model"
 )
 
 // Model is the MVCC store with its complete history. It is not safe for concurrent use.
@@ -84,7 +85,7 @@ func (m *Model) Snapshot() *Model { return new(*m) }
 // Apply executes an update or a query and returns its result. A request that fails leaves the model
 // unchanged.
 func (m *Model) Apply(request mvcc.Request) mvcc.Result {
-	return m.ApplyAs(Caller{Open: true}, request)
+	return m.ApplyAs(Caller{Rights: model.Rights{Open: true}}, request)
 }
 
 // ApplyAs is like Apply, but records c as the owner of a new lease. It does not check permissions

@@ -327,7 +327,12 @@ func (k *coverage) outcomeUnknown(r *Request) {
 func (k *coverage) usersSeen(r *Request) {
 	_, bare := command.Caller(r.Op.Update)
 	_, changes := bare.(command.UserChange)
+	if wrapped, ok := bare.(command.Authenticated); ok {
+		bare = wrapped.UserChange
+	}
+	call, _ := bare.(command.AuthCall)
 	_, revokes := bare.(command.RevokeRole)
+	revokes = revokes || call.Op == command.UserRevokeRole
 	k.HitIf(r.result.Code == command.CodeDenied, MarkUpdateDenied)
 	k.HitIf(r.Reply.Code == command.CodeDenied, MarkReadDenied)
 	k.HitIf(changes && r.result.Code == command.CodeOK, MarkUsersChanged)

@@ -301,6 +301,25 @@ var FocusedPresets = []preset{
 	{"bare overload", focusedOverload},
 	{"bare removals", focusedRemovals},
 	{"bare errors", focusedErrors},
+	// Roles and permissions change so often that the changes overtake the requests of their users.
+	{"bare roles", func(o *Options, s *choice.Stream) {
+		o.onlyFaults(FaultRestart, FaultForceSnapshot, FaultDropMaster)
+		o.Fault = 200_000
+		o.Lease = 200 * time.Millisecond
+		o.Leases = 6
+		o.Clients = 4
+		o.Ops = 120
+		o.Keys = 4
+		o.Think = "busy"
+		o.Users = 700_000
+		o.MVCCClients = 8
+		o.Delay = "lan"
+		o.Sync = "disk"
+		o.shortLog()
+		o.MaxEntries = 40
+		o.FreezeEntries = 200 // checkpoints would otherwise take most of the time
+		o.OldVersion = choice.Pick(s, 0, 0, 0, 300_000)
+	}},
 }
 
 // minimize configures a short, small run with only the given faults. Unlike simplify, it also

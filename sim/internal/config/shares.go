@@ -14,6 +14,7 @@ var seedsPerRun = map[string]uint64{
 	"bare sites":  2,
 	"bare owners": 4,
 	"bare space":  4,
+	"bare roles":  4,
 }
 
 // RunsOf returns the runs that a sweep performs for a seed: the seed itself, and the focused runs whose

@@ -10,8 +10,8 @@
 //   - Pollers read events and keys like the clients of the native port, or with a small budget.
 //   - Register clients read and write a few keys, whose history Porcupine checks.
 //   - Holders send keep-alives for a lease to random nodes, and eventually abandon the lease.
-//   - Tenants use each other's keys and leases as different users. They replace the other types
-//     in a run with users.
+//   - Tenants use each other's keys and leases as different users, whose roles the native clients change
+//     meanwhile. One more client revokes leases as their owner. They replace the other types in a run with users.
 //
 // Like etcd clients, they send their updates to random nodes, which forward them to the master.
 //
@@ -26,6 +26,7 @@
 //	register.go   the search for a linearization
 //	holder.go     leases and keep-alives
 //	tenant.go     the owners of leases
+//	access.go     the situations of access control that tenants have reached
 //	locker.go     the distributed lock
 //	contender.go  the Lock service
 //	observer.go   the Election service

@@ -44,6 +44,7 @@ type Group struct {
 type Counts struct {
 	Updates, Queries, FollowerReads, Events, Compacted, FencedWrites, FencedOut int
 	LocksWon, LocksAbandoned                                                    int
+	Access                                                                      AccessCounts
 }
 
 // process identifies one process lifetime of a node, from its start until it stops.
@@ -101,6 +102,11 @@ func New(w *cluster.World, t *cluster.Truth) *Group {
 		tenant := c.add("tenant", k)
 		tenant.Keys = tenantKeys
 		tenant.act = tenant.shareLeases
+	}
+	if w.Opts.MVCCClients > 0 && w.Opts.Users > 0 {
+		owner := &owner{client: c.add("lease owner", 0)}
+		owner.Keys = tenantKeys
+		owner.act = owner.step
 	}
 	return c
 }

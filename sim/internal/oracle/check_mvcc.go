@@ -66,7 +66,7 @@ func (r *MVCC) Newest() *revisions.Model {
 		updates := r.log.Executed(i)
 		for _, encoded := range updates {
 			if u, err := command.Decode(encoded); err == nil {
-				steps = append(steps, r.apply(i, u)...)
+				steps = append(steps, r.apply(u)...)
 			}
 		}
 		for _, point := range r.log.RecoveriesAt(i) {
@@ -79,7 +79,7 @@ func (r *MVCC) Newest() *revisions.Model {
 	return r.model
 }
 
-func (r *MVCC) apply(i core.Instance, signed command.Update) []mvccStep {
+func (r *MVCC) apply(signed command.Update) []mvccStep {
 	switch user, u := command.Caller(signed); u := u.(type) {
 	case command.RevokeLeases:
 		if r.users.Apply(signed).Code == command.CodeOK {
@@ -94,7 +94,7 @@ func (r *MVCC) apply(i core.Instance, signed command.Update) []mvccStep {
 		if err != nil || !r.enabled || u.Ballot != "" && u.Ballot < r.ballot {
 			return nil
 		}
-		c := r.caller(i, r.users, user)
+		c := revisions.Caller{Name: user, Rights: r.users.RightsOf(user)}
 		step := mvccStep{user: user, encoded: string(u.Request), denied: u.Ballot == "" && !r.model.Allows(c, request)}
 		if !step.denied {
 			step.result = r.model.ApplyAs(c, request)
@@ -108,26 +108,9 @@ func (r *MVCC) apply(i core.Instance, signed command.Update) []mvccStep {
 	return nil
 }
 
-// caller describes the named user at instance i, given the users of that instance.
-func (r *MVCC) caller(i core.Instance, users *model.Model, name string) revisions.Caller {
-	listed := users.Query(command.QueryAs{User: name, Query: command.ListUsers{}})
-	visible, _ := command.DecodeUsers(listed.Value) // an unknown user sees nothing
-	c := revisions.Caller{Name: name, Open: listed.Code == command.CodeOK && len(visible) == 0}
-	for _, u := range visible {
-		if u.Name != name {
-			continue
-		}
-		c.Exists = true
-		c.HasRole = len(u.Grants) > 0
-		c.Admin = slices.Contains(u.Grants, command.Grant{Role: command.RoleAdmin})
-		for _, g := range u.Grants {
-			c.Reads = append(c.Reads, g.Prefix)
-			if g.Role >= command.RoleWrite {
-				c.Writes = append(c.Writes, g.Prefix)
-			}
-		}
-	}
-	return c
+// Caller describes the named user after instance i.
+func (r *MVCC) Caller(i core.Instance, name string) revisions.Caller {
+	return revisions.Caller{Name: name, Rights: r.at(i).users.RightsOf(name)}
 }
 
 // at returns the model's state and results for instance i. If i is not chosen, it returns the
@@ -179,8 +162,7 @@ func describeMVCCOutcome(result mvcc.Result, denied bool) string {
 // CheckKeepAlive verifies a node's decision whether user may keep a lease alive, which the node
 // made with the state after instance i.
 func (r *MVCC) CheckKeepAlive(i core.Instance, user string, id int64, allowed bool) *Violation {
-	instance := r.at(i)
-	if want := instance.after.AllowsKeepAlive(r.caller(i, &instance.users, user), id); allowed != want {
+	if want := r.After(i).AllowsKeepAlive(r.Caller(i, user), id); allowed != want {
 		return Violated("mvcc-responses", "the permission of %s to keep lease %d alive is %t after instance %d, but %t in the model", user, id, allowed, i, want)
 	}
 	return nil
@@ -203,8 +185,7 @@ func (r *MVCC) CheckQuery(i core.Instance, request mvcc.Request, got mvcc.Result
 
 // CheckQueryAs is like CheckQuery for the response to a user's command.MVCCQuery, which may be a denial.
 func (r *MVCC) CheckQueryAs(i core.Instance, user string, request mvcc.Request, got command.QueryResult) *Violation {
-	instance := r.at(i)
-	allowed := instance.after.Allows(r.caller(i, &instance.users, user), request)
+	allowed := r.After(i).Allows(r.Caller(i, user), request)
 	if !allowed && got.Code == command.CodeDenied {
 		return nil
 	}

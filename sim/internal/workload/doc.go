@@ -6,5 +6,6 @@
 //	wide.go         large values and less common operations
 //	mixed.go        sequences of random updates
 //	users.go        client identities and user management
+//	roles.go        calls of etcd's Auth service
 //	consistency.go  consistency levels of queries
 package workload

@@ -200,10 +200,20 @@ var (
 	// Users and roles.
 	BugRolesNotInCheckpoint = bug("roles-not-in-checkpoint", "seed 17", "same-state", "a checkpoint contains the keys but not the users")
 	BugRolesNotInSnapshot   = bug("roles-not-in-snapshot", "seed 54", "same-state", "a snapshot contains the keys but not the users")
-	BugFirstStepDecides     = bug("first-step-decides", "seed 158", "linearizable", "only the first step of a sequence is checked for permission")
-	BugLowerEndDecides      = bug("lower-end-decides", "seed 140000000000001", "linearizable", "only the lowest key of a range is checked for permission")
+	BugFirstStepDecides     = bug("first-step-decides", "seed 140000000000007", "linearizable", "only the first step of a sequence is checked for permission")
+	BugLowerEndDecides      = bug("lower-end-decides", "seed 140000000000009", "linearizable", "only the lowest key of a range is checked for permission")
 	BugPrefixEndIncluded    = bug("prefix-end-included", "seed 140000000000060", "linearizable", "a role on a prefix permits a range that includes the first key after that prefix")
-	BugLastAdminGoes        = bug("last-admin-goes", "seed 63", "linearizable", "the last admin can be removed or lose the admin role")
+	BugLastAdminGoes        = bug("last-admin-goes", "seed 260000000000003", "linearizable", "the last admin can be removed or lose the admin role")
+
+	// Named roles, etcd's Auth service and revocations with a time.
+	BugNamedRoleIsNative     = bug("named-role-is-native", "seed 260000000000001", "linearizable", "the permissions of a role that was created through etcd's API also apply to native keys")
+	BugHoldersKeepPermission = bug("holders-keep-permission", "seed 260000000000001", "mvcc-responses", "the users that have a role keep a permission that is revoked from it")
+	BugPermissionGapsJoined  = bug("permission-gaps-joined", "seed 260000000000001", "mvcc-responses", "the keys between two permissions of a user are permitted too")
+	BugWriteOnlyReads        = bug("write-only-reads", "seed 260000000000001", "mvcc-responses", "a permission to write also allows reading")
+	BugAnyUserDisables       = bug("any-user-disables", "seed 260000000000002", "linearizable", "a user who is not an admin can turn access control off")
+	BugOwnerRevokesAnyKey    = bug("owner-revokes-any-key", "seed 260000000000006", "mvcc-responses", "a user with only etcd's roles can revoke its lease although it may not write all of the keys")
+	BugEtcdUserSetsToken     = bug("etcd-user-sets-token", "seed 260000000000002", "linearizable", "a user that was added through etcd's API can set its own token or password")
+	BugRevokedKeyRenewed     = bug("revoked-key-renewed", "seed 260000000000004", "linearizable", "a revoked key is accepted again in a certificate that was issued after the revocation")
 
 	// The MVCC store and its etcd-style leases.
 	BugHeaderAlways           = bug("header-always", "test TestFeatureOff_WritesThePreviousFormat kvstore", "", "a checkpoint uses the two-tree format although the MVCC store is disabled")
@@ -227,7 +237,7 @@ var (
 	BugMissingFunctionSkipped = bug("missing-function-skipped", "scenario function-missed", "", "a node that lacks the function of a chosen call returns an error instead of stopping at that call")
 
 	// Watches on the native key space.
-	BugSnapshotUntold     = bug("snapshot-untold", "seed 54", "told-once", "watchers miss the changes that arrive in a snapshot")
+	BugSnapshotUntold     = bug("snapshot-untold", "seed 36", "told-once", "watchers miss the changes that arrive in a snapshot")
 	BugToldTwice          = bug("told-twice", "seed 2", "told-once", "a watch that resumes on another node repeats the last instance that it delivered")
 	BugRefusedTold        = bug("refused-told", "seed 18", "told-once", "a failed test-and-set is reported to watchers as a change")
 	BugFunctionsUntold    = bug("functions-untold", "seed 214", "told-once", "writes by user functions are not reported to watchers")
