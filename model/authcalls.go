@@ -26,6 +26,7 @@ type permission struct {
 
 // Rights describes the access of one user at one time.
 type Rights struct {
+	OfEtcd      bool                 // the user was added through etcd's API
 	Open        bool                 // access control is off
 	Grants      []command.Grant      // the predefined roles
 	Roles       []string             // the names of the other roles
@@ -35,7 +36,7 @@ type Rights struct {
 // RightsOf returns the current rights of the named user. A user that does not exist has no roles.
 func (m *Model) RightsOf(name string) Rights {
 	us := m.store.users
-	r := Rights{Open: !us.enforced, Grants: us.grantsOf(name), Roles: us.rolesOf(name)}
+	r := Rights{Open: !us.enforced, OfEtcd: !us.isNative(name), Grants: us.grantsOf(name), Roles: us.rolesOf(name)}
 	for _, p := range us.permissions {
 		if slices.Contains(r.Roles, p.role) {
 			r.Permissions = append(r.Permissions, p.Permission)
@@ -56,10 +57,13 @@ func (us users) rolesOf(name string) (roles []string) {
 
 // called returns the users after a call of etcd's Auth service. The result is valid only if the returned code is
 // CodeOK.
-func (us users) called(c command.AuthCall) (users, command.Code) {
+func (us users) called(caller string, c command.AuthCall) (users, command.Code) {
 	switch c.Op {
 	case command.AuthEnable:
-		canEnable := func(name string) bool { return us.isAdmin(name) && (name == root || us.isNative(name)) }
+		canEnable := func(name string) bool {
+			reachable := name == caller || len(us.tokens.get(name).Bytes) > 0 || us.passwords.get(name).Some
+			return us.isAdmin(name) && (name == root || us.isNative(name) && reachable)
+		}
 		possible := us.enforced || slices.ContainsFunc(us.tokens.keys(), canEnable)
 		us.enforced = true
 		return us, unless(possible, command.CodeBadInput)

@@ -20,6 +20,12 @@ func (us users) hasRolesFor(name string, request any) bool {
 	case command.Nop, command.ListUsers:
 		return true
 	case command.Authenticated:
+		_, setsToken := c.UserChange.(command.SetToken)
+		_, setsPassword := c.UserChange.(command.SetPassword)
+		loggedIn := name != command.Anonymous && len(c.TokenHash) == 0 && c.Certificate.Key == ""
+		if loggedIn && (setsToken || setsPassword) {
+			return us.isAdmin(name)
+		}
 		return us.hasRolesFor(name, c.UserChange)
 	case command.Sequence:
 		return !slices.ContainsFunc(c.Updates, func(step command.Update) bool { return !us.hasRolesFor(name, step) })

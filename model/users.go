@@ -40,6 +40,8 @@ func (us users) isNative(name string) bool { return !us.origins.get(name).Some }
 // isAdmin reports whether the named user has the admin role on all keys.
 func (us users) isAdmin(name string) bool { return us.hasRole(name, command.RoleAdmin, "") }
 
+func (us users) hasAdmin() bool { return slices.ContainsFunc(us.tokens.keys(), us.isAdmin) }
+
 // hasPassword reports whether the named user has the password with the given fingerprint.
 func (us users) hasPassword(name string, fingerprint command.Fingerprints) bool {
 	hash := us.passwords.get(name)
@@ -75,7 +77,7 @@ func (us users) change(caller string, c command.UserChange) (users, command.Code
 	case command.RevokeLeases:
 		return us, command.CodeOK // package revisions models the leases
 	case command.AuthCall:
-		next, code = us.called(c)
+		next, code = us.called(caller, c)
 	case command.AddFirstUser:
 		next, code = us.addedFirst(c)
 	case command.AddUser:
@@ -86,7 +88,7 @@ func (us users) change(caller string, c command.UserChange) (users, command.Code
 	if code != command.CodeOK {
 		return us, code
 	}
-	if next.enforced && !slices.ContainsFunc(next.tokens.keys(), next.isAdmin) {
+	if next.enforced && !next.hasAdmin() {
 		return us, command.CodeBadInput
 	}
 	return next, command.CodeOK
@@ -155,11 +157,10 @@ func isPasswordHash(hash []byte) bool {
 
 func (us users) addedFirst(c command.AddFirstUser) (users, command.Code) {
 	next, code := us.added(c.Name, c.Name)
-	if code != command.CodeOK || len(us.tokens) > 0 || len(c.TokenHash) != 32 {
+	if code != command.CodeOK || us.hasAdmin() || us.exists(c.Name) || len(c.TokenHash) != 32 {
 		return us, command.CodeBadInput
 	}
-	next.tokens = next.tokens.with(c.Name, command.Some(c.TokenHash))
-	return next, command.CodeOK
+	return next.changed(command.SetToken{User: c.Name, Hash: c.TokenHash})
 }
 
 // unless returns CodeOK if good is true, and failure otherwise.
@@ -171,7 +172,7 @@ func unless(good bool, failure command.Code) command.Code {
 }
 
 func (us users) added(caller, name string) (users, command.Code) {
-	first := len(us.tokens) == 0
+	first := !us.hasAdmin() && !us.exists(name)
 	if command.CheckUserName(name) != nil || first && name != caller {
 		return us, command.CodeBadInput
 	}

@@ -33,7 +33,6 @@ func (p *Policy) Apply(caller string, change command.UserChange) (*Policy, error
 	if err := next.change(caller, c); err != nil {
 		return p, err
 	}
-	next.off = next.off && (p.Len() > 0 || next.Len() == 0) // the first user turns access control on
 	if next.seal().lacksAdmin() {
 		return p, badInput("%s is the last admin on all keys: grant that role to another user first", change.Subject())
 	}

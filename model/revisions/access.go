@@ -98,12 +98,11 @@ func (m *Model) Allows(c Caller, request mvcc.Request) bool {
 		return !slices.ContainsFunc(r.If, func(compare mvcc.Compare) bool { return !c.mayRead(compare.Span) }) &&
 			!slices.ContainsFunc(slices.Concat(r.Then, r.Else), func(step mvcc.Request) bool { return !m.Allows(c, step) })
 	case mvcc.Revoke:
-		keys, writable := m.countKeys(c, r.ID)
-		if m.leases[r.ID].Owner == "" {
-			return writable == keys
+		if m.leases[r.ID].Owner != "" {
+			return m.mayUse(c, r.ID)
 		}
-		// etcd has no owners, so only a predefined role lets an owner delete keys that it may not write.
-		return m.mayUse(c, r.ID) && (writable == keys || len(c.Grants) > 0)
+		keys, writable := m.countKeys(c, r.ID)
+		return writable == keys
 	default:
 		return c.isAdmin()
 	}
@@ -126,6 +125,9 @@ func (m *Model) AllowsKeepAlive(c Caller, id int64) bool {
 
 func (m *Model) mayUse(c Caller, id int64) bool {
 	keys, writable := m.countKeys(c, id)
+	if c.OfEtcd && writable < keys { // etcd has no owners, who need only one of the keys
+		return false
+	}
 	if owner := m.leases[id].Owner; owner == "" || owner == c.Name {
 		return keys == 0 || writable > 0
 	}

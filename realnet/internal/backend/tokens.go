@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/internal/tlslistener"
 )
 
 // Tokens is the node's auth.TokenUses, together with a lock and the clocks. It is safe for concurrent use.
@@ -40,4 +42,16 @@ func (t *Tokens) Identify(policy *auth.Policy, token string) (user string, isLog
 		return login.User, true
 	}
 	return "", login.User != ""
+}
+
+// CertificateUser returns the user that the certificate of a connection identifies on the client port or the admin port,
+// or command.Anonymous.
+//
+// etcd may admit a client with a certificate and still demand a password. That certificate must not identify a user
+// who comes from etcd, or its holder would gain the user's rights through a conversion.
+func CertificateUser(policy *auth.Policy, c *tlslistener.Conn) string {
+	if c.IgnoredByEtcd && !policy.Open() && policy.AddedThroughEtcd(c.Identity.Name) {
+		return command.Anonymous
+	}
+	return command.UserNamed(c.Identity.Name)
 }

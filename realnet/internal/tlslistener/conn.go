@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
@@ -39,17 +38,6 @@ func Describe(nc net.Conn) *Conn {
 		return c
 	}
 	return &Conn{Conn: nc}
-}
-
-// User returns the user that the certificate identifies under a policy, or command.Anonymous.
-//
-// etcd may admit a client with a certificate and still demand a password. That certificate must not identify a user
-// who comes from etcd, or its holder would gain the user's rights through a conversion.
-func (c *Conn) User(policy *auth.Policy) string {
-	if c.IgnoredByEtcd && !policy.Open() && policy.AddedThroughEtcd(c.Identity.Name) {
-		return command.Anonymous
-	}
-	return command.UserNamed(c.Identity.Name)
 }
 
 // NetConn returns the underlying connection so that socket options can be set. Data written to it

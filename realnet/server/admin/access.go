@@ -9,6 +9,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 	"github.com/openvstorage/arakoon-go/realnet/internal/site"
 	"github.com/openvstorage/arakoon-go/realnet/internal/tlslistener"
 	"github.com/openvstorage/arakoon-go/realnet/server/admin/internal/keylist"
@@ -55,7 +56,7 @@ func (s *Server) identify(r *http.Request) (string, error) {
 	case !c.Identity.Verified:
 		return command.Anonymous, errNoIdentity
 	default:
-		return c.User(s.backend.Policy()), nil
+		return backend.CertificateUser(s.backend.Policy(), c), nil
 	}
 }
 

@@ -5,13 +5,14 @@ import (
 
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 	"github.com/openvstorage/arakoon-go/realnet/internal/tlslistener"
 )
 
 // sessionToken is the token from the prologue of a session. A user's token identifies a client that has no
 // certificate, such as the operator of a cluster without TLS. The token of a login on the etcd port identifies any client.
 //
-// A session whose certificate may not identify its user (see tlslistener.Conn.User) has one too, even if it is empty.
+// A session whose certificate may not identify its user (see backend.CertificateUser) has one too, even if it is empty.
 type sessionToken struct {
 	text string
 	// At most one of these fields is set, if the token identifies the user of the session.
@@ -28,7 +29,7 @@ func (s *session) userIn(policy *auth.Policy, token string) (string, *sessionTok
 	user, isLogin := s.server.cfg.Tokens.Identify(policy, token)
 	switch {
 	case !isLogin && conn.Identity.Verified:
-		return conn.User(policy), t
+		return backend.CertificateUser(policy, conn), t
 	case user == "":
 		return command.Anonymous, t
 	case isLogin:

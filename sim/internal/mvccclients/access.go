@@ -15,7 +15,7 @@ type AccessCounts struct {
 	ByNamedRole       int // allowed only because of the permissions of named roles
 	AcrossPermissions int // a read of one range that is allowed, but not by any single permission
 	WriteOnly         int // denied, but allowed if the write-only permissions included reading
-	OwnerWithoutWrite int // a revocation of a lease that is denied, but allowed if the user had any predefined role
+	OwnerWithoutWrite int // a use of a lease that is denied, but allowed if the user had been added natively
 	// RevokedInFlight and GrantedInFlight count the updates whose decision was reversed by a change of the user's
 	// permissions between the time when they were sent and the end of their instance.
 	RevokedInFlight, GrantedInFlight int
@@ -45,7 +45,7 @@ func (n *AccessCounts) add(m *revisions.Model, c revisions.Caller, request mvcc.
 			readable[i].Access |= command.ReadAccess
 		}
 		count(&n.WriteOnly, allowedWith(readable...))
-		other.Grants = append(slices.Clone(c.Grants), command.Grant{Role: command.RoleRead, Prefix: "unused"})
+		other.OfEtcd = false
 		count(&n.OwnerWithoutWrite, m.Allows(other, request))
 	}
 }
