@@ -236,7 +236,7 @@ func TestMerge_ResolvesLinksInAnyCopy(t *testing.T) {
 func TestPopulate_WritesSplitRecords(t *testing.T) {
 	d := simdisk.NewMem(0)
 	s := onDisk(d, Options{})
-	require.NoError(t, s.Populate(0, func(to mvcc.Saver) error {
+	require.NoError(t, s.Populate(0, nil, func(to mvcc.Saver) error {
 		return errors.Join(to.Revision(5), to.Entry(mvcc.Entry{Key: "k", Value: podValue(1), CreateRevision: 2, ModRevision: 2, Version: 1}))
 	}))
 	stored, _, err := reopened(t, s, d).base.p.Load().root.Second().Find(mvcc.CurrentKey("k"))

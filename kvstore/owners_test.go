@@ -168,7 +168,7 @@ func TestOwners_AClusterWithoutUsersRecordsNone(t *testing.T) {
 func TestOwners_AreKeptByPopulate(t *testing.T) {
 	d := simdisk.NewMem(0)
 	s := onDisk(d, Options{})
-	require.NoError(t, s.Populate(0, func(to mvcc.Saver) error {
+	require.NoError(t, s.Populate(0, nil, func(to mvcc.Saver) error {
 		return errors.Join(to.Revision(5), to.Lease(mvcc.Lease{ID: 1, TTL: 5, Owner: "bob"}))
 	}))
 	require.Equal(t, []command.LeaseOwner{{User: "bob", Leases: 1}}, ownersOf(t, reopened(t, s, d)))

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
@@ -19,12 +20,12 @@ const (
 
 // Populate enables the MVCC store and fills it with the key space that save passes to its argument, in
 // the order of mvcc.Save. The result counts as the state after instance 1, reached at the given time,
-// which may be zero. Its revision is slightly above that of the key space, and has no history.
+// which may be zero. Its revision is slightly above that of the key space, and has no history. policy may be nil.
 //
 // The store must be new and bound, and must be opened again before a node uses it. Keys and leases pass
 // the checks of mvcc.Restore, so save need not be trusted. After an error, the caller must discard the
 // store.
-func (s *Store) Populate(at core.WallTime, save func(mvcc.Saver) error) error {
+func (s *Store) Populate(at core.WallTime, policy *auth.Policy, save func(mvcc.Saver) error) error {
 	if s.applied != 0 {
 		panic("kvstore: Populate called on a store that is not new")
 	}
@@ -35,6 +36,7 @@ func (s *Store) Populate(at core.WallTime, save func(mvcc.Saver) error) error {
 	if err := save(p); err != nil {
 		return err
 	}
+	s.policy.Store(policy)
 	p.part.Last = true
 	return p.applyPart()
 }

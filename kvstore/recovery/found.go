@@ -14,6 +14,8 @@ import (
 type Contents struct {
 	Keys  int // number of native keys
 	Users int
+	// Enforced is true if access control is on.
+	Enforced bool
 	// MVCC holds the counters of the MVCC store before the recovery. They are zero if the MVCC store
 	// is disabled.
 	MVCC mvcc.Counters
@@ -31,6 +33,7 @@ func ContentsOf(store *kvstore.Store, now time.Time) (c Contents, err error) {
 	v := store.View().(*kvstore.View)
 	defer v.Release()
 	c.Users = v.Policy().Len()
+	c.Enforced = !v.Policy().Open()
 	if c.Keys, err = v.KeyCount(); err != nil {
 		return c, err
 	}
@@ -85,6 +88,7 @@ func (in *intent) found(store *kvstore.Store, f founding, now time.Time, random 
 	}
 	if f.policy != nil {
 		contents.Users = f.policy.Len()
+		contents.Enforced = !f.policy.Open()
 	}
 	return contents, store.Rebind(options)
 }

@@ -6,14 +6,15 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/archive"
+	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
-// KeySpace is an etcd key space without a cluster, users or native keys, such as a snapshot of etcd.
+// KeySpace is an etcd key space with its users, but without a cluster or native keys, such as a snapshot of etcd.
 type KeySpace interface {
 	// Check verifies the whole key space without writing anything. It returns the approximate size of
-	// a store that holds the key space.
-	Check(Progress) (bytes int64, err error)
+	// a store that holds the key space, and the users and roles, which may be nil.
+	Check(Progress) (bytes int64, policy *auth.Policy, err error)
 	// Save passes the key space to a Saver, in the order of mvcc.Save. Check must have succeeded.
 	Save(mvcc.Saver, Progress) error
 }
@@ -34,9 +35,13 @@ func FromKeySpace(keys KeySpace, saved core.WallTime) *Backup {
 }
 
 // checkKeySpace does nothing for other kinds of backup, which are checked while their store is built.
-func (b *Backup) checkKeySpace(progress Progress) (err error) {
-	if b.keySpace != nil {
-		b.Info.Bytes, err = b.keySpace.Check(progress)
+func (r *Restore) checkKeySpace() (err error) {
+	b := r.opts.Backup
+	if b.keySpace == nil {
+		return nil
+	}
+	if b.Info.Bytes, b.Info.Policy, err = b.keySpace.Check(r.opts.Progress); err == nil {
+		_, err = r.firstPolicy(b.Info.Policy)
 	}
 	return err
 }
@@ -48,7 +53,8 @@ func (b *Backup) storeKeySpace(opts kvstore.Options, owner core.Incarnation, pro
 	}
 	err = store.Bind(owner)
 	if err == nil {
-		err = store.Populate(b.Info.Clock.Time, func(to mvcc.Saver) error { return b.keySpace.Save(to, progress) })
+		err = store.Populate(b.Info.Clock.Time, b.Info.Policy,
+			func(to mvcc.Saver) error { return b.keySpace.Save(to, progress) })
 	}
 	if err != nil {
 		return nil, errors.Join(err, store.Close())

@@ -9,6 +9,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/tlog"
+	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/kvstore/auth"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
@@ -17,10 +21,11 @@ type listedKeys struct {
 	revision int64
 	leases   []mvcc.Lease
 	entries  []mvcc.Entry
+	policy   *auth.Policy
 	checkErr error
 }
 
-func (k listedKeys) Check(Progress) (int64, error) { return 0, k.checkErr }
+func (k listedKeys) Check(Progress) (int64, *auth.Policy, error) { return 0, k.policy, k.checkErr }
 
 func (k listedKeys) Save(to mvcc.Saver, _ Progress) error {
 	if err := to.Revision(k.revision); err != nil {
@@ -73,6 +78,57 @@ func TestKeySpace_RoundTripsAddLittleToTheRevision(t *testing.T) {
 		revision = r.Contents.Revision + bump
 	}
 	require.Less(t, revision, revisionAt(now)+100*3*bump)
+}
+
+func TestKeySpace_KeepsItsUsersAndAddsAnAdminBesideThem(t *testing.T) {
+	var off *auth.Policy
+	for _, call := range []command.AuthCall{{Op: command.UserAdd, User: "app"}, {Op: command.UserAdd, User: "root"},
+		{Op: command.UserGrantRole, User: "root", Role: auth.Root}} {
+		var err error
+		off, err = off.Apply(command.Anonymous, call)
+		require.NoError(t, err)
+	}
+	on, err := off.WithAdmin("root")
+	require.NoError(t, err)
+	for name, c := range map[string]struct {
+		policy              *auth.Policy
+		admin, initialAdmin string
+		tls, noUsers        bool
+		users               int // 0 if the restore is refused
+		enforced            bool
+	}{
+		"on":                             {policy: on, tls: true, users: 2, enforced: true},
+		"on, with a further admin":       {policy: on, admin: "operator", users: 3, enforced: true},
+		"on, with an initial admin":      {policy: on, initialAdmin: "admin", users: 3, enforced: true},
+		"on, with an existing admin":     {policy: on, admin: "root", users: 2, enforced: true},
+		"on, with the name of a user":    {policy: on, admin: "app"},
+		"on, without users":              {policy: on, noUsers: true},
+		"off":                            {policy: off, users: 2},
+		"off, without a decision":        {policy: off, tls: true},
+		"off, accepted":                  {policy: off, tls: true, noUsers: true, initialAdmin: "admin", users: 2},
+		"off, with an initial admin":     {policy: off, initialAdmin: "admin", users: 3, enforced: true},
+		"off, with a user as that admin": {policy: off, initialAdmin: "app"},
+	} {
+		n := emptyNode(t)
+		o := n.restoreOptions(FromKeySpace(listedKeys{revision: 5, policy: c.policy}, 0))
+		o.Admin = c.admin
+		o.InitialAdmin = c.initialAdmin
+		o.TLS = c.tls
+		o.NoUsers = c.noUsers
+		r, err := runRestore(o, migrationTime)
+		if c.users == 0 {
+			require.ErrorIs(t, err, ErrUsers, name)
+			n.requireEmpty()
+			continue
+		}
+		require.NoError(t, err, name)
+		require.Equal(t, c.enforced, r.Contents.Enforced, name)
+		require.GreaterOrEqual(t, r.Genesis.Version, byte(command.AuthCallSince), name)
+		n.read(func(store *kvstore.Store, _ *kvstore.View, _ *tlog.Opened) {
+			require.Equal(t, c.users, store.Policy().Len(), name)
+			require.Equal(t, c.enforced, !store.Policy().Open(), name)
+		})
+	}
 }
 
 func TestKeySpace_InvalidDataLeavesNoFiles(t *testing.T) {

@@ -19,7 +19,7 @@ type Offer struct {
 	Cluster string
 	// Restored is true for a directory that has never had a leader, such as the output of "etcdutl snapshot restore".
 	Restored bool
-	// Revision and Checksum describe the keys and leases in the database.
+	// Revision and Checksum describe the keys, leases, users and roles in the database.
 	Revision int64
 	Checksum uint32
 

@@ -40,13 +40,17 @@ type RestoreOptions struct {
 	// Alone lets the founder serve before a majority of Voters has joined it.
 	Alone bool
 
-	// Admin names the first user of a state that has no users. NoUsers accepts such a state as it is. If
-	// TLS is set, one of the two is required for such a state. Both are refused for any other.
+	// Admin names a user who becomes an admin on all keys, beside any other users, in a state whose access control
+	// is off. The restore turns it on. NoUsers accepts such a state as it is. If TLS is set, one of the two is
+	// required for such a state.
+	//
+	// If access control is on, NoUsers is refused. So is Admin, unless the backup is a KeySpace or Admin has
+	// pinned keys. The restore always removes the pin of Admin.
 	Admin   string
 	NoUsers bool
 	TLS     bool
-	// InitialAdmin is the user that the new cluster's master would add to a state without users. If it is
-	// not empty, it is the default for Admin, and NoUsers is refused.
+	// InitialAdmin is the user that the new cluster's master would add to a state that has never had users. It is the
+	// default for Admin wherever that adds a user. If it is not empty, NoUsers is refused for such a state.
 	InitialAdmin string
 
 	Progress Progress // may be nil
@@ -94,8 +98,12 @@ type Restored struct {
 	Result
 	Point       archive.Point
 	Revocations Revocations
-	// FirstAdmin is the user that was added because the backup had none, or empty.
+	// FirstAdmin is the user that RestoreOptions.Admin or InitialAdmin has made an admin, or empty.
 	FirstAdmin string
+	// Unpinned is true if the pin of RestoreOptions.Admin was removed.
+	Unpinned bool
+	// EnforcedLater is true if access control is on at the end of a history that follows the point.
+	EnforcedLater bool
 	// PinnedAdmin is the first admin on all keys if the backup has pinned its keys, or empty.
 	PinnedAdmin string
 }
@@ -149,41 +157,41 @@ func (r *Restore) checkOptions() error {
 	case o.Replace && original.ClusterID != "" && original.ClusterID != o.ClusterID:
 		return fmt.Errorf("%w with --replace: the backup belongs to cluster %q, but the configuration specifies %q. Next: check that this is the right backup, and correct cluster_id or omit --replace",
 			ErrRestoreRefused, original.ClusterID, o.ClusterID)
-	case o.Backup.IsSingle() || info.Users > 0: // the log cannot remove the last user
-		_, err := r.firstPolicy(info.Users)
+	case o.Backup.IsSingle() && o.Backup.keySpace == nil: // otherwise the policy at the point is not known yet
+		_, err := r.firstPolicy(info.Policy)
 		return err
 	}
 	return nil
 }
 
-// firstPolicy returns the policy that replaces that of a state with the given number of users, or nil if
-// that policy stays.
-func (r *Restore) firstPolicy(users int) (*auth.Policy, error) {
+// firstPolicy returns the policy that replaces the saved one, or nil if that policy stays.
+func (r *Restore) firstPolicy(saved *auth.Policy) (*auth.Policy, error) {
 	o := &r.opts
-	chosen := o.Admin != "" || o.NoUsers
 	admin := cmp.Or(o.Admin, o.InitialAdmin)
+	unpinned := saved.Unpinned(o.Admin)
+	r.result.Unpinned = unpinned != nil
+	// The certificates of the new cluster may match none of etcd's users, so a key space can get a further admin.
+	complete := !saved.Open() && o.Backup.keySpace == nil
 	switch {
-	case users > 0 && o.Admin != "" && r.store == nil:
-		return nil, nil // decided once the users have been read
-	case users > 0 && o.Admin != "" && r.store.Policy().Unpinned(o.Admin) != nil:
-		return r.store.Policy().Unpinned(o.Admin), nil
-	case users > 0 && chosen:
-		return nil, fmt.Errorf("%w: the backup has users, which a restore always keeps. Next: omit --admin and --no-users", ErrUsers)
-	case users > 0:
-		return nil, nil
-	case o.NoUsers && o.InitialAdmin != "":
+	case o.NoUsers && !saved.Open(), complete && o.Admin != "" && unpinned == nil:
+		return nil, fmt.Errorf("%w: the backup has users and access control is on, which a restore always keeps. "+
+			"Next: omit --admin and --no-users", ErrUsers)
+	case complete:
+		return unpinned, nil
+	case o.NoUsers && o.InitialAdmin != "" && saved == nil:
 		return nil, fmt.Errorf("%w: the nodes would add the user %s when they start. Next: omit --no-users, or remove initial_admin from the configuration file of every node", ErrUsers, o.InitialAdmin)
-	case admin == "" && !chosen && o.TLS:
-		return nil, fmt.Errorf("%w: the backup has no users, so every client that can connect would have full access, although the configuration uses TLS. "+
+	case admin == "" && !o.NoUsers && o.TLS && saved.Open():
+		return nil, fmt.Errorf("%w: the backup has no users or does not enforce them, so every client that can connect "+
+			"would have full access, although the configuration uses TLS. "+
 			"Next: pass --admin NAME with the name in your certificate and add the other users afterwards, or pass --no-users", ErrUsers)
-	case admin == "":
+	case admin == "" || o.NoUsers:
 		return nil, nil
 	case admin == command.Anonymous:
 		return nil, fmt.Errorf("%w: %s represents all unauthenticated clients and cannot be an admin. Next: pass --admin with the name in your certificate", ErrUsers, admin)
 	}
-	policy, err := (*auth.Policy)(nil).Apply(admin, command.AddUser{Name: admin})
+	policy, err := cmp.Or(unpinned, saved).WithAdmin(admin)
 	if err != nil {
-		return nil, fmt.Errorf("%w: --admin: %w", ErrUsers, err)
+		return nil, fmt.Errorf("%w with the admin %q: %w. Next: pass --admin NAME", ErrUsers, admin, err)
 	}
 	r.result.FirstAdmin = admin
 	return policy, nil
@@ -303,7 +311,7 @@ func (r *Restore) Permit(responses []Response) error {
 // user function yields an error that wraps *core.MissingFunctionError.
 func (r *Restore) Prepare(random func([]byte)) (err error) {
 	o := &r.opts
-	if err := o.Backup.checkKeySpace(o.Progress); err != nil {
+	if err := r.checkKeySpace(); err != nil {
 		return err
 	}
 	if err := removeDurably(r.blank...); err != nil {
@@ -327,7 +335,7 @@ func (r *Restore) Prepare(random func([]byte)) (err error) {
 	if r.store.Applied() == 0 {
 		return fmt.Errorf("%w: the backup is empty, because its node had applied nothing. Next: use another backup", ErrRestoreRefused)
 	}
-	if _, err := r.firstPolicy(r.store.Policy().Len()); err != nil {
+	if _, err := r.firstPolicy(r.store.Policy()); err != nil {
 		return err
 	}
 	return r.examineLater()
@@ -341,12 +349,10 @@ func (r *Restore) examineLater() error {
 		r.result.PinnedAdmin = admin
 	}
 	r.settings = append(r.settings, restored.Setting)
-	if restored.Policy == nil && !r.opts.Replace {
-		return nil
-	}
 	later, err := r.opts.Backup.follow(restored, r.opts.Progress)
 	for _, end := range later.ends {
 		r.settings = append(r.settings, end.Setting)
+		r.result.EnforcedLater = r.result.EnforcedLater || !end.Policy.Open()
 	}
 	if restored.Policy != nil {
 		r.result.Revocations = revocations(restored, later)
@@ -400,7 +406,7 @@ func (r *Restore) founding(now time.Time) (f founding, err error) {
 			f.revision = max(f.revision, revision)
 		}
 	}
-	f.policy, err = r.firstPolicy(r.store.Policy().Len())
+	f.policy, err = r.firstPolicy(r.store.Policy())
 	return f, err
 }
 

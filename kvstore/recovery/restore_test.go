@@ -436,6 +436,35 @@ func TestRestore_InitialAdminIsTheDefaultFirstUser(t *testing.T) {
 	require.Equal(t, 1, r.Contents.Users)
 }
 
+func TestRestore_DecidesByTheEnforcementAtThePoint(t *testing.T) {
+	w := newArchive(t, set("k", "v"))
+	beforeUsers := w.commit(set("k", "w"))
+	w.commit(byRoot(addRoot, addAlice))
+	off := w.commit(byRoot(command.AuthCall{Op: command.AuthDisable}))
+	w.commit(byRoot(command.AuthCall{Op: command.AuthEnable}))
+	for _, point := range []core.Instance{beforeUsers, off} {
+		o := emptyNode(t).restoreOptions(w.at(archive.Target{Instance: point}))
+		o.TLS = true
+		_, err := runRestore(o, testTime)
+		require.ErrorIs(t, err, ErrUsers)
+		o.NoUsers = true
+		r, err := runRestore(o, testTime)
+		require.NoError(t, err)
+		require.False(t, r.Contents.Enforced)
+		require.True(t, r.EnforcedLater)
+	}
+
+	o := emptyNode(t).restoreOptions(w.at(archive.Target{Instance: off}))
+	o.Admin = "alice"
+	_, err := runRestore(o, testTime)
+	require.ErrorIs(t, err, ErrUsers)
+	o.Admin = "operator"
+	r, err := runRestore(o, testTime)
+	require.NoError(t, err)
+	require.True(t, r.Contents.Enforced)
+	require.Equal(t, 3, r.Contents.Users)
+}
+
 func TestRestore_RefusesAStoreFileWithAnyDamagedPage(t *testing.T) {
 	many, keys := fill()
 	intact := newArchive(t, many, batch(enableMVCC, etcd(mvcc.Put{Key: "k"}))).storeFile()

@@ -34,7 +34,7 @@ var (
 	errSnapshotLeft   = errors.New("the client disconnected, its login ended, or the node is stopping")
 )
 
-// Snapshot sends the etcd key space in the format of etcd's snapshots. The snapshot includes every
+// Snapshot sends the etcd key space and the users in the format of etcd's snapshots. The snapshot includes every
 // update that was acknowledged before the call. It counts as one of the node's backups.
 func (s *Server) Snapshot(_ *pb.SnapshotRequest, stream pb.Maintenance_SnapshotServer) error {
 	ctx := stream.Context()
@@ -61,7 +61,11 @@ func (s *Server) snapshot(ctx context.Context, stream pb.Maintenance_SnapshotSer
 		if err != nil {
 			return 0, nil, err
 		}
-		w, err := etcdsnapshot.NewWriter(kvstore.ExportedMVCC(checkpoint), scratch)
+		summary, err := kvstore.Summarize(checkpoint.Manifest())
+		if err != nil {
+			return 0, nil, err
+		}
+		w, err := etcdsnapshot.NewWriter(kvstore.ExportedMVCC(checkpoint), summary.Policy, scratch)
 		if err != nil {
 			return 0, nil, err
 		}
@@ -153,6 +157,10 @@ func snapshotError(err error) error {
 	case errors.Is(err, replica.ErrUnconfirmed), errors.Is(err, replica.ErrNoBackupState):
 		code = codes.FailedPrecondition
 		next = "use another node. If the cluster has no master, arakoon backup create --allow-stale saves the state that a node has"
+	case errors.Is(err, etcdsnapshot.ErrNoAdmin):
+		code = codes.FailedPrecondition
+		next = "add another admin with etcdctl user add NAME and etcdctl user grant-role NAME root, " +
+			"or run arakoon backup create, which keeps the revocations"
 	case errors.Is(err, mvcc.ErrRestoring):
 		code = codes.FailedPrecondition
 		next = "restore a backup whose etcd key space is complete"

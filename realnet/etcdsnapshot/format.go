@@ -24,13 +24,19 @@ const (
 	bucketMembers        = "members" // hexadecimal ID -> Member as JSON
 	bucketMembersRemoved = "members_removed"
 	bucketAuth           = "auth"
-	bucketUsers          = "authUsers"
-	bucketRoles          = "authRoles"
+	bucketUsers          = "authUsers" // name -> authpb.User
+	bucketRoles          = "authRoles" // name -> authpb.Role
+	// bucketOmitted exists only in the snapshots that a Writer produces, and etcd ignores it. Each of its keys is a
+	// phrase that names a part of Arakoon's policy which the snapshot lacks.
+	bucketOmitted = "omittedByArakoon"
 )
 
 // sortedBuckets lists all buckets in ascending order.
 var sortedBuckets = []string{bucketAlarm, bucketAuth, bucketRoles, bucketUsers, bucketCluster,
-	bucketKey, bucketLease, bucketMembers, bucketMembersRemoved, bucketMeta}
+	bucketKey, bucketLease, bucketMembers, bucketMembersRemoved, bucketMeta, bucketOmitted}
+
+// authEnabledKey is the key in bucketAuth whose value is the byte 1 if authentication is enabled.
+const authEnabledKey = "authEnabled"
 
 // Keys of bucketMeta, whose values are positions. The two differ while a compaction is in progress.
 const (

@@ -12,6 +12,7 @@ import (
 	"io"
 	"slices"
 
+	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
@@ -21,7 +22,7 @@ var (
 	ErrDamaged = errors.New("is a damaged etcd snapshot")
 	// ErrNoChecksum is returned for a bare database, such as member/snap/db in etcd's data directory.
 	ErrNoChecksum = errors.New("is a bbolt database without the checksum of an etcd snapshot")
-	// ErrOverLimit is wrapped by the errors for data that the MVCC store cannot hold.
+	// ErrOverLimit is wrapped by the errors for data that the MVCC store or a policy cannot hold.
 	ErrOverLimit = errors.New("exceeds a limit of Arakoon")
 )
 
@@ -75,8 +76,10 @@ type Contents struct {
 	Keys     int64 // number of keys that exist at Revision
 	Bytes    int64 // total size of these keys and their values
 	Leases   int64
-	// Checksum covers the keys, their values and revisions, and the leases. It does not depend on the history or on
-	// the layout of the file, so it is equal for all members that have applied the same updates.
+	// Policy holds the users and roles, and is enforced if etcd has authentication enabled. It is nil if there are none.
+	Policy *auth.Policy
+	// Checksum covers the keys, their values and revisions, the leases, and Policy apart from its hashes. It does not
+	// depend on the history or on the layout of the file, so it is equal for all members that have applied the same updates.
 	Checksum uint32
 	// Orphans lists the keys that are attached to a lease which the snapshot lacks. Such keys never
 	// expire in etcd, so Save passes them on without a lease.
@@ -88,11 +91,10 @@ type Contents struct {
 
 	// The remaining fields describe the data that Save leaves out.
 
-	History      int64 // number of earlier versions and deletions
-	AuthEnabled  bool
-	Users, Roles Names
-	Members      []Member // sorted by ID
-	Alarms       Names    // the type of each active alarm, such as AlarmCorrupt
+	History int64    // number of earlier versions and deletions
+	Omitted Names    // phrases for the parts of Arakoon's policy that a Writer could not save
+	Members []Member // sorted by ID
+	Alarms  Names    // the type of each active alarm, such as AlarmCorrupt
 	// Applied is etcd's consistent index, or 0 if the file has none. The data includes the effects of all
 	// log entries up to this index.
 	Applied uint64
@@ -185,8 +187,8 @@ func ReadDatabase(file io.ReaderAt, size int64) (*Snapshot, error) {
 
 func readContents(db *database, batchBytes int) (*Snapshot, error) {
 	s := &Snapshot{db: db, buckets: map[string]extent{}, leases: map[int64]leaseUse{}, batchBytes: batchBytes}
-	steps := []func() error{s.findBuckets, s.readLeases, s.countKeys, s.readCompaction, s.readApplied, s.readAuth,
-		s.readMembers, s.readAlarms}
+	steps := []func() error{s.findBuckets, s.readLeases, s.countKeys, s.readCompaction, s.readApplied,
+		s.readRoles, s.readUsers, s.readEnforcement, s.readOmitted, s.readMembers, s.readAlarms}
 	for _, step := range steps {
 		if err := step(); err != nil {
 			return nil, err
@@ -223,7 +225,8 @@ func (s *Snapshot) findBuckets() error {
 			return damaged("%.40q is not a bucket", e.key)
 		}
 		switch name := string(e.key); name {
-		case bucketKey, bucketLease, bucketMeta, bucketAlarm, bucketMembers, bucketAuth, bucketUsers, bucketRoles:
+		case bucketKey, bucketLease, bucketMeta, bucketAlarm, bucketMembers, bucketAuth, bucketUsers, bucketRoles,
+			bucketOmitted:
 			s.buckets[name] = e.value
 		}
 		return nil
@@ -343,29 +346,9 @@ func (s *Snapshot) readApplied() error {
 	})
 }
 
-// authEnabledKey is the key in bucketAuth whose value is the byte 1 if authentication is enabled.
-const authEnabledKey = "authEnabled"
-
-func (s *Snapshot) readAuth() error {
-	if err := s.listKeys(bucketUsers, &s.Users); err != nil {
-		return err
-	}
-	if err := s.listKeys(bucketRoles, &s.Roles); err != nil {
-		return err
-	}
-	return s.each(bucketAuth, func(e element) error {
-		if string(e.key) != authEnabledKey {
-			return nil
-		}
-		value, err := s.db.readSmall(e)
-		s.AuthEnabled = bytes.Equal(value, []byte{1})
-		return err
-	})
-}
-
-func (s *Snapshot) listKeys(bucket string, names *Names) error {
-	return s.each(bucket, func(e element) error {
-		names.add(e.key)
+func (s *Snapshot) readOmitted() error {
+	return s.each(bucketOmitted, func(e element) error {
+		s.Omitted.add(e.key)
 		return nil
 	})
 }

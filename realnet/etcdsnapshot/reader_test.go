@@ -147,9 +147,14 @@ func TestRead_SnapshotsOfEveryEtcdRelease(t *testing.T) {
 			require.Len(t, contents.Members[0].PeerURLs, 1)
 			require.NotEmpty(t, contents.Members[0].Name)
 			require.Greater(t, contents.Applied, uint64(13))
-			require.Equal(t, Contents{Revision: 13, Keys: 4, Bytes: 10023, Leases: 2, History: 7, AuthEnabled: true,
+			require.Equal(t, Contents{Revision: 13, Keys: 4, Bytes: 10023, Leases: 2, History: 7, Policy: contents.Policy,
 				Members: contents.Members, Applied: contents.Applied, Checksum: contents.Checksum,
-				Users: Names{2, []string{"app", "root"}}, Roles: Names{1, []string{"root"}}, Alarms: Names{1, []string{"NOSPACE"}}}, contents)
+				Alarms: Names{1, []string{"NOSPACE"}}}, contents)
+			require.False(t, contents.Policy.Open())
+			require.Equal(t, []string{"root"}, contents.Policy.Roles())
+			require.Equal(t, "root", contents.Policy.Admin())
+			require.NotEmpty(t, contents.Policy.IncompleteHash("root"))
+			require.True(t, contents.Policy.HasUser("app"))
 		})
 	}
 }
@@ -384,7 +389,7 @@ func FuzzRead(f *testing.F) {
 		require.NoError(t, err)
 		defer store.Close()
 		require.NoError(t, store.Bind(core.Incarnation{1}))
-		require.NoError(t, store.Populate(0, s.Save))
+		require.NoError(t, store.Populate(0, s.Policy, s.Save))
 		view := store.View().(*kvstore.View)
 		defer view.Release()
 		counters, err := mvcc.ReadCounters(view.MVCC())

@@ -7,11 +7,14 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
@@ -41,8 +44,8 @@ const (
 	entriesPerReserve = 1 << 16
 )
 
-// Writer converts a key space to a snapshot. The snapshot holds the leases and the current version
-// of each key, and is compacted at the revision of the key space.
+// Writer converts a key space to a snapshot. The snapshot holds the users, the roles, the leases and the current
+// version of each key, and is compacted at the revision of the key space.
 //
 // The key space is in the order of its keys, and the snapshot in the order of revisions. The Writer
 // therefore sorts an index of the keys, which needs no values, and then loads the values as it writes
@@ -52,6 +55,7 @@ type Writer struct {
 	space    mvcc.BatchReader
 	scratch  Scratch
 	revision int64
+	small    smallBuckets // all entries but those of bucketKey and bucketLease
 	// index holds the length of the encoded KeyValue (u32) and the key of each change.
 	index   sorter
 	layout  layout
@@ -60,15 +64,19 @@ type Writer struct {
 }
 
 // NewWriter reads the keys of space and computes the size of the snapshot. It returns mvcc.ErrRestoring
-// if the key space is incomplete. The key space and the file from scratch must remain usable until Write
-// has returned.
-func NewWriter(space mvcc.BatchReader, scratch Scratch) (*Writer, error) {
-	return newWriter(space, scratch, sortBytes)
+// if the key space is incomplete, and ErrNoAdmin if policy cannot be saved. The key space and the file from scratch
+// must remain usable until Write has returned.
+func NewWriter(space mvcc.BatchReader, policy *auth.Policy, scratch Scratch) (*Writer, error) {
+	return newWriter(space, policy, scratch, sortBytes)
 }
 
-func newWriter(space mvcc.BatchReader, scratch Scratch, runBytes int) (*Writer, error) {
-	w := &Writer{space: space, scratch: scratch, index: sorter{scratch: scratch, runBytes: runBytes}}
-	err := w.buildIndex()
+func newWriter(space mvcc.BatchReader, policy *auth.Policy, scratch Scratch, runBytes int) (*Writer, error) {
+	small, err := exportPolicy(policy)
+	if err != nil {
+		return nil, err
+	}
+	w := &Writer{space: space, scratch: scratch, small: small, index: sorter{scratch: scratch, runBytes: runBytes}}
+	err = w.buildIndex()
 	if err == nil {
 		w.layout, err = w.build(newBuilder(nil), w.countChanges)
 	}
@@ -107,6 +115,8 @@ func (w *Writer) buildIndex() error {
 		return err
 	}
 	w.revision = counters.Revision
+	compacted := position{revision: w.revision}.encode()
+	w.small[bucketMeta] = map[string][]byte{metaFinishedCompaction: compacted, metaScheduledCompaction: compacted}
 	var failed error
 	last := int64(0)
 	add := func(p position, e mvcc.Entry, valueLen int) bool {
@@ -152,7 +162,7 @@ func (w *Writer) messageOf(e mvcc.Entry) *mvccpb.KeyValue {
 
 // build gives all buckets to b. putChanges fills bucketKey.
 func (w *Writer) build(b *builder, putChanges func(*treeBuilder) error) (layout, error) {
-	fill := map[string]func(*treeBuilder) error{bucketKey: putChanges, bucketLease: w.putLeases, bucketMeta: w.putCompaction}
+	fill := map[string]func(*treeBuilder) error{bucketKey: putChanges, bucketLease: w.putLeases}
 	root := &treeBuilder{builder: b, flags: bucketFlag}
 	for _, name := range sortedBuckets {
 		bucket := &treeBuilder{builder: b}
@@ -160,6 +170,9 @@ func (w *Writer) build(b *builder, putChanges func(*treeBuilder) error) (layout,
 			if err := put(bucket); err != nil {
 				return layout{}, err
 			}
+		}
+		for _, key := range slices.Sorted(maps.Keys(w.small[name])) {
+			bucket.put([]byte(key), w.small[name][key])
 		}
 		var header [bucketHeaderSize]byte
 		binary.LittleEndian.PutUint64(header[:], bucket.finish())
@@ -174,13 +187,6 @@ func (w *Writer) putLeases(t *treeBuilder) error {
 		t.put(leaseKey(l.ID), leaseValue(l.ID, l.TTL))
 		return t.err == nil
 	})
-}
-
-func (w *Writer) putCompaction(t *treeBuilder) error {
-	for _, name := range []string{metaFinishedCompaction, metaScheduledCompaction} {
-		t.put([]byte(name), position{revision: w.revision}.encode())
-	}
-	return nil
 }
 
 // eachChange calls visit for the entries of the index in order. size is the length of the encoded

@@ -72,7 +72,7 @@ func (s *writerScratch) Reserve(bytes int64) error {
 const testRunBytes = 1 << 10
 
 func (s *writerScratch) write(space *writerSpace) ([]byte, error) {
-	w, err := newWriter(space, s, testRunBytes)
+	w, err := newWriter(space, nil, s, testRunBytes)
 	if err != nil {
 		return nil, err
 	}
@@ -240,7 +240,7 @@ func (closedOutput) Write([]byte) (int, error) { return 0, io.ErrClosedPipe }
 func TestWriter_KeepsNoValuesOnDiskAndLoadsThemAsItWrites(t *testing.T) {
 	space := scatteredSpace(t)
 	scratch := newScratch(t)
-	w, err := newWriter(space, scratch, testRunBytes)
+	w, err := newWriter(space, nil, scratch, testRunBytes)
 	require.NoError(t, err)
 	require.Empty(t, space.batches)
 	require.Less(t, scratch.disk.Counters().BytesWritten, w.Size()/500)

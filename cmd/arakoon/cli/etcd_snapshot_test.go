@@ -20,22 +20,24 @@ func withEtcdSnapshot(t *testing.T) *machines {
 	return m
 }
 
-func TestEtcdSnapshot_RestoreReportsWhatIsLeftOut(t *testing.T) {
+func TestEtcdSnapshot_RestoreKeepsTheUsersAndReportsWhatIsLeftOut(t *testing.T) {
 	t.Parallel()
 	m := withEtcdSnapshot(t)
 	require.Contains(t, m.ok("m10", "arakoon backup verify etcd.db"), "intact: etcd.db: an etcd snapshot with 4 keys and 2 leases at revision 13")
 	out := m.ok("m10", "arakoon restore etcd.db")
-	for _, want := range []string{"4 etcd keys, 2 leases", "jumps from 13 to", "7 earlier versions", `users: 2 ("app", "root")`, `roles: 1 ("root")`,
-		"members: 1", `alarms: 1 ("NOSPACE")`, "NO USERS", "Set etcd_port"} {
+	for _, want := range []string{"2 users, 4 etcd keys, 2 leases", "jumps from 13 to", "7 earlier versions",
+		"members: 1", `alarms: 1 ("NOSPACE")`, "the password of an admin", "Set etcd_port"} {
 		require.Contains(t, out, want)
 	}
 
 	m.ok("m10", "rm -r data; mkdir data; arakoon tls init")
-	require.Regexp(t, "never restored.*--admin NAME.*--no-users", m.exits(term.ExitUsage, "m10", "arakoon restore etcd.db"))
+	require.Contains(t, m.exits(term.ExitUsage, "m10", "arakoon restore etcd.db --no-users"), "access control is on")
+	require.Contains(t, m.exits(term.ExitUsage, "m10", "arakoon restore etcd.db --admin app"), "app exists and is not an admin")
+	require.Empty(t, m.ok("m10", "ls -A data"))
 	out = m.ok("m10", "arakoon restore etcd.db --admin admin -o jsonl")
 	require.NotContains(t, out, "NO USERS")
 	require.NotContains(t, out, "will be denied")
-	require.Contains(t, out, `"users":{"count":2,"names":["app","root"]}`)
+	require.Contains(t, out, `"users":3`)
 
 	m.ok("m10", "rm -r data; mkdir data")
 	require.Regexp(t, "will be denied.*--admin admin", m.ok("m10", "arakoon restore etcd.db --admin typo"))

@@ -116,7 +116,7 @@ func newSeededLoadRig(t *testing.T, lease mvcc.Lease, entries ...mvcc.Entry) *lo
 	store, err := kvstore.Open(kvstore.Options{Disk: d, Path: "seed.db"})
 	require.NoError(t, err)
 	require.NoError(t, store.Bind(core.Incarnation{1}))
-	require.NoError(t, store.Populate(0, func(to mvcc.Saver) error {
+	require.NoError(t, store.Populate(0, nil, func(to mvcc.Saver) error {
 		err := errors.Join(to.Revision(100), to.Lease(lease))
 		for _, e := range entries {
 			err = errors.Join(err, to.Entry(e))

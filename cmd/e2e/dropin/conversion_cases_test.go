@@ -72,16 +72,6 @@ func TestConversionEndsOldWatchesAsCompacted(t *testing.T) {
 	require.Greater(t, response.CompactRevision, create.StartRevision)
 }
 
-func TestConversionRefusesAuthentication(t *testing.T) {
-	s := newSite(t, etcdcluster.Current, 1, "http")
-	s.startEtcd()
-	s.members[0].etcdctl("user", "add", "root:password")
-	s.members[0].etcdctl("user", "grant-role", "root", "root")
-	s.members[0].etcdctl("auth", "enable")
-	s.stop()
-	require.Contains(t, s.tryConversion(), "authentication enabled")
-}
-
 func TestConversionAcceptsARestoreWithTheDefaultsOfEtcdutl(t *testing.T) {
 	forEachRelease(t, func(t *testing.T, release etcdcluster.Release) {
 		s := newSite(t, release, 1, "http")

@@ -18,7 +18,7 @@ import (
 )
 
 // An installer describes how a program sets up etcd, according to its source code of 2026. The test replays the
-// flags, certificate names and member calls, and does not run the program itself.
+// flags, certificate names, member calls and user calls, and does not run the program itself.
 //
 // In the texts, {n} is the number of a member from 1, {ip} is its address, and {name} and {peer} are the fields
 // of those names. {cluster} is the value of --initial-cluster, and {state} that of --initial-cluster-state.
@@ -122,8 +122,29 @@ var installers = map[string]installer{
 			in.requireServing(3)
 		},
 	},
-	// Pigsty then adds users, which is not replayed.
-	"pigsty": {name: "etcd-{n}", peer: securePeer, peerCN: "etcd-{n}", flags: "--config-file=etcd{n}.yml"},
+	"pigsty": {
+		name: "etcd-{n}", peer: securePeer, peerCN: "etcd-{n}", flags: "--config-file=etcd{n}.yml",
+		then: func(in *installation) { // authentication is enabled, and each PostgreSQL cluster gets a user for Patroni
+			in.etcdctl(1, "user add root:secret")
+			in.etcdctl(1, "auth enable") // etcdctl creates and grants the role root when the first attempt fails
+			_, err := in.tryEtcdctl(2, "put key value")
+			require.ErrorContains(in.t, err, "user name is empty")
+
+			in.login = "--user root:secret"
+			require.Contains(in.t, in.etcdctl(2, "auth status"), "Authentication Status: true")
+			in.etcdctl(2, "role add pg-meta")
+			in.etcdctl(2, "role grant-permission pg-meta --prefix readwrite /pg/pg-meta/")
+			in.etcdctl(2, "user add pg-meta:patroni")
+			in.etcdctl(2, "user grant-role pg-meta pg-meta")
+			in.requireServing(3)
+
+			in.login = "--user pg-meta:patroni"
+			in.etcdctl(3, "put /pg/pg-meta/leader pg-meta-1")
+			_, err = in.tryEtcdctl(3, "get /pg/pg-test/leader")
+			require.ErrorContains(in.t, err, "permission denied")
+			in.login = "--user root:secret"
+		},
+	},
 }
 
 const pigstyFile = `name: {name}
@@ -179,6 +200,7 @@ type installation struct {
 	dir            string // working directory of all programs
 	hosts          []harness.Host
 	server, client string
+	login          string // flags with which etcdctl logs in
 	processes      map[int]*harness.Process
 }
 
@@ -244,7 +266,7 @@ func (in *installation) tryEtcdctl(n int, line string) (string, error) {
 	if in.endpoint != "" {
 		endpoint = in.expand(n, in.endpoint)
 	}
-	return in.hosts[n-1].Run(in.dir, in.client, append(strings.Fields(line), "--endpoints", endpoint)...)
+	return in.hosts[n-1].Run(in.dir, in.client, append(strings.Fields(line+" "+in.login), "--endpoints", endpoint)...)
 }
 
 // etcdctl is like tryEtcdctl, but repeats the command until it succeeds, as installers do.

@@ -97,7 +97,6 @@ func TestPatroniMovesFromEtcdToArakoonAndBack(t *testing.T) {
 		store.MustRun("restore", snapshot, "--admin", "admin", "--node", store.Names()[0])
 		store.StartNodes(store.Names()...)
 		store.WaitHealthy()
-		patroniSecurity.addArakoonUser(store, l)
 	})
 	db.whilePaused(t, "from Arakoon to etcd", func() {
 		snapshot := filepath.Join(snapshots, "arakoon.db")

@@ -193,7 +193,7 @@ func (s security) deployEtcd(t *testing.T, c *harness.Operator, l login, restore
 		opts.Flags = []string{etcdcluster.SignedTokens(t)}
 	}
 	members := etcdcluster.Start(t, opts)
-	if s.user == "" {
+	if s.user == "" || restore != nil { // a snapshot has the users
 		return members
 	}
 	for _, args := range [][]string{

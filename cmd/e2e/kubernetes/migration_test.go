@@ -64,9 +64,10 @@ func (m *migration) createCustomResource() {
 	})
 }
 
-func (m *migration) saveSnapshot(url, file string) {
+// runEtcdctl runs a command with the certificate of the user admin.
+func (m *migration) runEtcdctl(url, command string) {
 	files := m.arakoon.Config().TLS
-	m.guide.shell(fmt.Sprintf("etcdctl --endpoints %s --cacert %s --cert %s --key %s snapshot save %s", url, files.CA, files.Cert, files.Key, file))
+	m.guide.shell(fmt.Sprintf("etcdctl --endpoints %s --cacert %s --cert %s --key %s %s", url, files.CA, files.Cert, files.Key, command))
 }
 
 func (m *migration) moveToArakoon() {
@@ -78,7 +79,7 @@ func (m *migration) moveToArakoon() {
 			require.NoError(m.t, m.etcd.Kill(i))
 		}
 	}
-	m.saveSnapshot(m.arakoon.EtcdURLs()[leader], "etcd.db")
+	m.runEtcdctl(m.arakoon.EtcdURLs()[leader], "snapshot save etcd.db")
 	m.etcd.Close()
 	m.guide.shell("arakoon restore etcd.db --node arakoon_0")
 	m.arakoon.StartNodes(m.arakoon.Names()...)
@@ -88,11 +89,12 @@ func (m *migration) moveToArakoon() {
 
 func (m *migration) moveToEtcd() {
 	m.guide.shell(`arakoon user role --revoke kube-apiserver admin ""`)
-	m.saveSnapshot(m.arakoon.EtcdURLs()[0], "arakoon.db")
+	m.runEtcdctl(m.arakoon.EtcdURLs()[0], "snapshot save arakoon.db")
 	m.arakoon.StopNodes(m.arakoon.Names()...)
 	options := m.etcdOptions
 	options.Restore = []string{m.guide.path("bin", "etcdutl"), "snapshot", "restore", m.guide.path("arakoon.db"), "--bump-revision=1000000", "--mark-compacted"}
 	m.etcd = etcdcluster.Start(m.t, options)
+	m.runEtcdctl(m.arakoon.EtcdURLs()[0], "user grant-role kube-apiserver root")
 }
 
 // checkMove runs move under load, and checks the objects and the control plane afterwards.

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/openvstorage/arakoon-go/cmd/internal/term"
+	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/kvstore/recovery"
 	"github.com/openvstorage/arakoon-go/realnet/etcdsnapshot"
@@ -77,7 +78,7 @@ const storedEntryOverhead = 32
 const snapshotGCPercent = 25
 
 // Check implements recovery.KeySpace.
-func (e *EtcdSnapshot) Check(progress recovery.Progress) (bytes int64, err error) {
+func (e *EtcdSnapshot) Check(progress recovery.Progress) (bytes int64, policy *auth.Policy, err error) {
 	defer debug.SetGCPercent(debug.SetGCPercent(snapshotGCPercent))
 	// The file is read at least twice, and more often if it has millions of keys.
 	var done int64
@@ -91,10 +92,10 @@ func (e *EtcdSnapshot) Check(progress recovery.Progress) (bytes int64, err error
 	}
 	if e.Snapshot == nil {
 		if e.Snapshot, err = read(e, e.Info.Size()); err != nil {
-			return 0, e.explain(err)
+			return 0, nil, e.explain(err)
 		}
 	}
-	return e.Snapshot.Bytes + (e.Snapshot.Keys+e.Snapshot.Leases)*storedEntryOverhead, nil
+	return e.Snapshot.Bytes + (e.Snapshot.Keys+e.Snapshot.Leases)*storedEntryOverhead, e.Snapshot.Policy, nil
 }
 
 // Save implements recovery.KeySpace.
@@ -129,7 +130,7 @@ func (e *EtcdSnapshot) explain(err error) error {
 	name := e.file.Name()
 	switch {
 	case e.bare && errors.Is(err, etcdsnapshot.ErrOverLimit):
-		return fmt.Errorf("%s %w. Next: start etcd, and remove or reduce that data", name, err)
+		return fmt.Errorf("%s %w. Next: start etcd, and remove, reduce or replace that data", name, err)
 	case e.bare:
 		return fmt.Errorf("%s: %w. Next: start etcd again, and replace this member if it fails too", name, err)
 	case errors.Is(err, etcdsnapshot.ErrDamaged):
@@ -141,7 +142,8 @@ func (e *EtcdSnapshot) explain(err error) error {
 			"and can lack updates that are only in etcd's log. Nothing was changed. "+
 			"Next: run etcdctl snapshot save. If etcd cannot start any more, first start one member from this file with etcdutl snapshot restore --skip-hash-check", name, err)
 	case errors.Is(err, etcdsnapshot.ErrOverLimit):
-		return fmt.Errorf("%s %w. Nothing was changed. Next: remove or reduce that data in etcd if it still exists, run etcdctl compact --physical with the current revision, and take a new snapshot", name, err)
+		return fmt.Errorf("%s %w. Nothing was changed. Next: remove, reduce or replace that data in etcd if it still exists, "+
+			"run etcdctl compact --physical with the current revision, and take a new snapshot", name, err)
 	}
 	return err
 }
@@ -149,7 +151,7 @@ func (e *EtcdSnapshot) explain(err error) error {
 // reportEtcdSnapshot checks an etcd snapshot and describes it.
 func reportEtcdSnapshot(ctx context.Context, a *term.App, e *EtcdSnapshot) error {
 	meter := a.NewProgress()
-	_, err := e.Check(func(_ recovery.Step, done, total int64) error {
+	_, _, err := e.Check(func(_ recovery.Step, done, total int64) error {
 		meter.Bytes("verifying", done, total)
 		return ctx.Err()
 	})
@@ -162,14 +164,14 @@ func reportEtcdSnapshot(ctx context.Context, a *term.App, e *EtcdSnapshot) error
 	a.PrintWarnings(e.Warnings())
 	if a.IsJSON() {
 		backup := term.Object{"name": name, "format": "etcd", "etcd_keys": s.Keys, "leases": s.Leases,
-			"revision": s.Revision, "etcd_snapshot": e.Object()}
+			"revision": s.Revision, "users": s.Policy.Len(), "etcd_snapshot": e.Object()}
 		return a.PrintJSON(term.Object{"source": name, "clean": true, "backups": []term.Object{backup},
 			"ranges": []term.Object{}, "gaps": []term.Object{}, "damage": []term.Object{},
 			"latest": nil, "warnings": term.OrEmpty(e.Warnings())})
 	}
 	_, err = fmt.Fprintf(a.Stdout,
-		"intact: %s: an etcd snapshot with %d keys and %d leases at revision %d\nA restore leaves out:\n  %s\n",
-		name, s.Keys, s.Leases, s.Revision, strings.Join(e.LeftOutLines(), "\n  "))
+		"intact: %s: an etcd snapshot with %d keys and %d leases at revision %d, and %d users\nA restore leaves out:\n  %s\n",
+		name, s.Keys, s.Leases, s.Revision, s.Policy.Len(), strings.Join(e.LeftOutLines(), "\n  "))
 	return err
 }
 
@@ -179,15 +181,17 @@ func (e *EtcdSnapshot) IsFromArakoon() bool { return len(e.Snapshot.Members) == 
 // LeftOutLines describes the contents of the snapshot that a restore does not keep.
 func (e *EtcdSnapshot) LeftOutLines() []string {
 	const leaseTime = "The time that leases have already run. Each lease starts again with its full TTL."
-	if e.IsFromArakoon() {
-		return []string{"Arakoon's native keys, users and roles, the history and the owners of leases. Only arakoon backup create saves everything.", leaseTime}
-	}
 	s := e.Snapshot
+	if e.IsFromArakoon() {
+		return []string{
+			"Arakoon's native keys, the history and the owners of leases. Only arakoon backup create saves everything.",
+			fmt.Sprintf("Credentials and rights that etcd cannot hold: %s.", describeNames(s.Omitted)),
+			leaseTime,
+		}
+	}
 	return []string{
 		fmt.Sprintf("The history: %d earlier versions and deletions.", s.History),
 		leaseTime,
-		fmt.Sprintf("etcd's users: %s.", describeNames(s.Users)),
-		fmt.Sprintf("etcd's roles: %s.", describeNames(s.Roles)),
 		fmt.Sprintf("etcd's members: %d.", len(s.Members)),
 		fmt.Sprintf("etcd's alarms: %s.", describeNames(s.Alarms)),
 	}
@@ -228,7 +232,16 @@ func (e *EtcdSnapshot) Warnings() (warnings []string) {
 	if slices.Contains(s.Alarms.First, etcdsnapshot.AlarmCorrupt) {
 		warnings = append(warnings, "etcd had raised the alarm CORRUPT, so the data of its members differed. Next: check that the snapshot was taken from a healthy member")
 	}
+	if e.IsFromArakoon() && !s.Policy.Open() && !slices.ContainsFunc(s.Policy.EtcdUsers(), isAdminWithPassword) {
+		warnings = append(warnings, "the snapshot requires authentication, but has the password of no admin. Only a client "+
+			"certificate can administer a cluster that is restored from it, for which etcd needs --client-cert-auth. "+
+			"Next, if you have no such certificate: set an admin's password with etcdctl user passwd, and take a new snapshot")
+	}
 	return warnings
+}
+
+func isAdminWithPassword(u auth.EtcdUser) bool {
+	return u.Bcrypt != "" && slices.Contains(u.Roles, auth.Root)
 }
 
 // Object returns the JSON description of the snapshot.
@@ -237,7 +250,7 @@ func (e *EtcdSnapshot) Object() term.Object {
 	names := func(n etcdsnapshot.Names) term.Object {
 		return term.Object{"count": n.Count, "names": term.OrEmpty(n.First)}
 	}
-	return term.Object{"auth_enabled": s.AuthEnabled, "keys_without_lease": names(s.Orphans),
-		"left_out": term.Object{"history": s.History, "users": names(s.Users), "roles": names(s.Roles),
+	return term.Object{"auth_enabled": !s.Policy.Open(), "keys_without_lease": names(s.Orphans),
+		"left_out": term.Object{"history": s.History, "access": names(s.Omitted),
 			"members": len(s.Members), "alarms": names(s.Alarms)}}
 }

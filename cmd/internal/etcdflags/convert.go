@@ -89,7 +89,9 @@ func (c *conversion) run(ctx context.Context) error {
 	if err != nil || c.disabled && !recovery.ClusterOf(files).IsZero() {
 		return err
 	}
-	c.warnAbout(db)
+	for _, text := range db.Warnings() {
+		c.log.Warn(text)
+	}
 	offer.Name = rc.Name
 	offer.Address = rc.Nodes[0].LogAddress()
 	offer.Disabled = c.disabled
@@ -102,15 +104,6 @@ func (c *conversion) run(ctx context.Context) error {
 	}
 	rc.Log = c.log
 	return c.exchange(ctx, state, rc, inFlags)
-}
-
-func (c *conversion) warnAbout(db *backupcmd.EtcdSnapshot) {
-	for _, text := range db.Warnings() {
-		c.log.Warn(text)
-	}
-	if s := db.Snapshot; s.Users.Count+s.Roles.Count > 0 {
-		c.log.Warn("etcd's users and roles are not converted. They had no effect, because authentication was disabled")
-	}
 }
 
 // exchange offers the directory to the other members and probes them, until the node has a cluster to start in.

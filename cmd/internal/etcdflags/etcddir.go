@@ -26,16 +26,13 @@ func (s *settings) readEtcdDir(
 	if err != nil {
 		return o, fmt.Errorf("cannot read etcd's log in %s: %w. Next: check --wal-dir. Otherwise %s", walDir, err, repairEtcd)
 	}
-	if _, err := db.Check(progress); err != nil {
+	if _, _, err := db.Check(progress); err != nil {
 		return o, err
 	}
 	contents := &db.Snapshot.Contents
 	self := slices.IndexFunc(contents.Members, func(m etcdsnapshot.Member) bool { return m.ID == wal.Member })
 	neverLed := wal.Term <= 1 // the first election leads to term 2
 	switch {
-	case contents.AuthEnabled:
-		return o, errors.New("etcd has authentication enabled, and its users cannot be converted yet. " +
-			"Next: keep running etcd, or move the data as in docs/guides/migrating-from-etcd.md")
 	case slices.Contains(contents.Alarms.First, etcdsnapshot.AlarmCorrupt):
 		return o, errors.New("etcd has raised the alarm CORRUPT, so the data of its members differ. " +
 			"Next: start etcd, replace the corrupt member, and disarm the alarm")

@@ -63,7 +63,9 @@ revisions jump ahead and their history is compacted. The command lists the users
 roles and tokens that were revoked after the point.
 
 From an etcd snapshot, the command restores the keys with their revisions and
-versions, and the leases. It lists what it leaves out, such as etcd's users and roles.
+versions, the leases, and etcd's users, roles and passwords. Access control is on if
+etcd had authentication enabled. --admin or initial_admin adds an admin beside those
+users, and always turns access control on. The command lists what it leaves out.
 --replace and the flags that choose a point cannot be used with such a file.
 
 By default the result is an independent copy, which fences no node and never writes
@@ -76,8 +78,8 @@ that it reaches, and continues the archive. --replace is refused while the origi
 or a successor has a master. With any SOURCE, it also reads the configured
 backup_destination to find successors and revocations.
 
-If the backup has no users and the configuration uses TLS, either --admin or
---no-users is required, unless the file sets initial_admin. The command exits with
+If access control is off in the backup and the configuration uses TLS, either --admin
+or --no-users is required, unless the file sets initial_admin. The command exits with
 status 9 if the backup is damaged.`,
 		Example: `  arakoon restore /backup/ricky.backup --config copy.ini --node arakoon_0
   arakoon restore --to-time 2026-03-01T14:05:00Z --replace
@@ -101,8 +103,9 @@ status 9 if the backup is damaged.`,
 		"allow a copy at the original's addresses, in a network that cannot reach the original")
 	c.Flags().BoolVar(&f.alone, "alone", false, aloneUsage)
 	c.Flags().StringVar(&f.admin, "admin", "",
-		"make this certificate name the first admin, or unpin its keys if the backup has users")
-	c.Flags().BoolVar(&f.noUsers, "no-users", false, "if the backup has no users, give every client full access")
+		"make this certificate name an admin and turn access control on, or unpin its keys")
+	c.Flags().BoolVar(&f.noUsers, "no-users", false,
+		"if access control is off in the backup, give every client full access")
 	return c
 }
 
@@ -151,9 +154,6 @@ func restore(ctx context.Context, a *term.App, location string, f *restoreFlags)
 		release := r.consultDestination(ctx)
 		defer release()
 		err = r.run(ctx, files)
-	}
-	if r.source.Etcd != nil && errors.Is(err, recovery.ErrUsers) {
-		err = fmt.Errorf("the users of an etcd snapshot are never restored: %w", err)
 	}
 	if err != nil {
 		return explainRestore(cmp.Or(ctx.Err(), err))

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 	"unicode"
@@ -36,10 +37,11 @@ func (r *restoreRun) warnings() []string {
 		warnings = append(warnings, r.etcdSnapshotWarnings()...)
 	}
 	if own := r.clientName(); r.flags.admin != "" && r.result.FirstAdmin != "" && own != "" && own != r.flags.admin {
-		warnings = append(warnings, fmt.Sprintf("the only user is %s, but %s is issued to %s, so commands with this configuration will be denied. "+
+		warnings = append(warnings, fmt.Sprintf("the admin is %s, but %s is issued to %s, "+
+			"so commands with this configuration will be denied unless the backup has that user. "+
 			"Next: use a certificate with the name %[1]s, or empty the directories and restore again with --admin %[3]s", r.flags.admin, r.cfg.TLS.Cert, own))
 	}
-	if admin := r.flags.admin; admin != "" && r.result.FirstAdmin == "" {
+	if admin := r.flags.admin; r.result.Unpinned {
 		warnings = append(warnings, fmt.Sprintf("all revoked certificates of %s are valid again. "+
 			"Next, before clients can reach the cluster: arakoon user cert %[1]s", admin))
 	} else if admin := r.result.PinnedAdmin; admin != "" {
@@ -49,9 +51,16 @@ func (r *restoreRun) warnings() []string {
 	if r.destinationWarning != "" {
 		warnings = append(warnings, r.destinationWarning)
 	}
-	if r.result.Contents.Users > 0 && !r.identifiesClients() {
+	switch c := r.result.Contents; {
+	case !c.Enforced && r.result.EnforcedLater:
+		warnings = append(warnings, "access control was turned on after the restored point, but is OFF in the new cluster. "+
+			"Next: before clients can reach the cluster, turn it on again, or empty the directories and restore a later point")
+	case !c.Enforced && c.Users > 0:
+		warnings = append(warnings, "the backup has users, but access control is OFF, so every client has full access. "+
+			"Next, to enforce the users: etcdctl auth enable")
+	case c.Enforced && !r.identifiesClients():
 		warnings = append(warnings, fmt.Sprintf("the backup has users, but %s does not use TLS on the client port, so every client without a token or a password is the user %s. "+
-			"Next: unless you have the token of an admin, enable TLS before you start the nodes", r.cfg.File, command.Anonymous))
+			"Next: unless you have the token or the password of an admin, enable TLS before you start the nodes", r.cfg.File, command.Anonymous))
 	}
 	for _, a := range r.responses {
 		if a.Applied > r.result.Point.Instance {
@@ -62,16 +71,12 @@ func (r *restoreRun) warnings() []string {
 }
 
 func (r *restoreRun) etcdSnapshotWarnings() []string {
-	const consequence = "the new cluster has NO USERS, so every client that can connect may read and write all keys. " +
-		"Next: before clients can reach the cluster, create the users with arakoon user add, or empty the directories and restore again with TLS and --admin NAME"
 	e := r.source.Etcd
 	warnings := e.Warnings()
-	switch {
-	case r.result.FirstAdmin != "":
-	case e.Snapshot.AuthEnabled:
-		warnings = append(warnings, "etcd required authentication, but "+consequence)
-	case e.IsFromArakoon() && !r.flags.noUsers:
-		warnings = append(warnings, "the snapshot does not record whether its Arakoon cluster had users, and "+consequence)
+	if e.IsFromArakoon() && r.result.Contents.Users == 0 && !r.flags.noUsers {
+		warnings = append(warnings, "the new cluster has NO USERS, so every client that can connect may read and write all keys. "+
+			"Earlier versions of Arakoon did not save their users in a snapshot. Next: before clients can reach the cluster, "+
+			"create the users with arakoon user add, or empty the directories and restore again with TLS and --admin NAME")
 	}
 	// The file records no time, and a copy of it has a later modification time.
 	if r.result.Contents.AheadOfClock {
@@ -167,9 +172,38 @@ func revocationCommand(change command.UserChange) string {
 		return "arakoon user passwd --remove " + term.Operands(user)
 	case command.SetCertificates:
 		return "arakoon user cert " + term.Operands(user)
+	case command.AuthCall:
+		return etcdctlCommandLine(c)
 	default:
 		return "arakoon user remove " + term.Operands(user)
 	}
+}
+
+// etcdctlCommandLine returns the command that takes a role from a user, or a permission from a role.
+func etcdctlCommandLine(c command.AuthCall) string {
+	name := "etcdctl " + c.Op.String()
+	if c.Permission.End == "\x00" {
+		name += " --from-key"
+		c.Permission.End = ""
+	}
+	var words []string
+	for _, operand := range []string{c.User, c.Role, c.Permission.Key, c.Permission.End} {
+		if operand != "" {
+			words = append(words, printableShellWord(operand))
+		}
+	}
+	return name + " " + term.Operands(words...)
+}
+
+// printableShellWord is like term.ShellWord, but escapes unprintable bytes in the notation of bash. The lowest key,
+// "\x00", thereby becomes an empty argument, which is also how etcdctl specifies it.
+func printableShellWord(s string) string {
+	escaped := strconv.Quote(s)
+	escaped = escaped[1 : len(escaped)-1]
+	if escaped == s {
+		return term.ShellWord(s)
+	}
+	return "$'" + strings.ReplaceAll(escaped, "'", `\'`) + "'"
 }
 
 func roleCommandLine(name, user string, g command.Grant) string {
@@ -204,7 +238,8 @@ func (r *restoreRun) nextSteps() (steps []string) {
 		steps = append(steps, "Run the commands above before clients can reach the cluster.")
 	}
 	if admin := r.result.FirstAdmin; admin != "" {
-		steps = append(steps, fmt.Sprintf("As %s, add the other users with arakoon user add and arakoon user role. Until then they are denied.", admin))
+		steps = append(steps, fmt.Sprintf("As %s, review arakoon user list, and add any missing users with arakoon user add "+
+			"and arakoon user role. Until then they are denied.", admin))
 	}
 	return steps
 }
@@ -253,6 +288,8 @@ func (r *restoreRun) revocationObject(change command.UserChange) term.Object {
 		o["kind"] = "password"
 	case command.SetCertificates:
 		o["kind"] = "certificate"
+	case command.AuthCall:
+		o = term.Object{"kind": "etcdctl", "role": c.Role}
 	default: // the user was removed
 	}
 	o["user"] = change.Subject()
