@@ -317,7 +317,7 @@ func restoreAndWait(all []*member, snapshot string) {
 			"2379", strings.Split(m.clients, ":")[2], "2380", strings.Split(m.peers, ":")[2]).Replace)
 	}
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "cluster.ini"), []byte(file), 0o644))
-	_, err = harness.Output(dir, harness.Binary(t), "restore", snapshot, "--config", "cluster.ini", "--node", first.name, "--no-users")
+	_, err = harness.Output(dir, harness.Binary(t), "restore", snapshot, "--config", "cluster.ini", "--node", first.name)
 	require.NoError(t, err)
 	require.FileExists(t, filepath.Join(dir, first.name, "member"))
 

@@ -84,6 +84,8 @@ func (s *securedSite) must(m *member, caller, line string) (out string) {
 
 const allowed = "allowed"
 
+var refusals = []string{"permission denied", "user name is empty", "user name not found", "authentication failed"}
+
 // rights returns allowed or the reason for the refusal of many calls, which it spreads over the members. It also
 // returns the lists of users and roles.
 func (s *securedSite) rights() map[string]string {
@@ -94,7 +96,7 @@ func (s *securedSite) rights() map[string]string {
 		require.NoError(s.t, harness.Poll(s.t.Context(), timeout, func() error {
 			_, err := s.try(m, caller, line)
 			results[caller+" "+line] = allowed
-			for _, reason := range []string{"permission denied", "user name is empty", "authentication failed"} {
+			for _, reason := range refusals {
 				if err != nil && strings.Contains(err.Error(), reason) {
 					results[caller+" "+line] = reason
 					return nil
@@ -201,14 +203,13 @@ func TestEtcdEnforcesThePredefinedRolesInASnapshot(t *testing.T) {
 	s := newSite(t, etcdcluster.Current, 1, "http")
 	m := s.members[0]
 	start(m)
-	token := filepath.Join(t.TempDir(), "token")
 	m.etcdctl("user", "add", "operator:secret")
 	m.etcdctl("user", "grant-role", "operator", "root")
 	m.etcdctl("user", "add", "app:secret")
 	m.arakoon("user", "role", "app", "read", "")
 	m.arakoon("user", "role", "app", "admin", "app/")
 	m.arakoon("user", "add", "admin", "--role", "admin")
-	m.arakoon("user", "token", "admin", "--out", token)
+	m.arakoon("user", "token", "admin")
 	m.etcdctl("auth", "enable")
 	snapshot := filepath.Join(t.TempDir(), "snapshot.db")
 	m.etcdctl("snapshot", "save", snapshot, "--user", "operator:secret")
