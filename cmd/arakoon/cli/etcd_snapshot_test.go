@@ -1,6 +1,9 @@
 package cli
 
 import (
+	"bytes"
+	"crypto/sha256"
+	"os"
 	"path/filepath"
 	"testing"
 
@@ -18,6 +21,29 @@ func withEtcdSnapshot(t *testing.T) *machines {
 	require.NoError(t, err)
 	m.ok("m10", "mkdir data; gunzip < '"+path+"' > etcd.db")
 	return m
+}
+
+// withOpenEtcdSnapshot is like withEtcdSnapshot, but the snapshot's users are not enforced.
+func withOpenEtcdSnapshot(t *testing.T) *machines {
+	m := withEtcdSnapshot(t)
+	path := filepath.Join(t.TempDir(), "etcd.db")
+	m.ok("m10", "cp etcd.db '"+path+"'")
+	file := []byte(readFile(t, path))
+	database := bytes.ReplaceAll(file[:len(file)-sha256.Size], []byte("authEnabled\x01"), []byte("authEnabled\x00"))
+	sum := sha256.Sum256(database)
+	require.NoError(t, os.WriteFile(path, append(database, sum[:]...), 0o600))
+	m.ok("m10", "cp '"+path+"' etcd.db")
+	return m
+}
+
+func TestEtcdSnapshot_RestoreWarnsAboutUsersThatAreNotEnforced(t *testing.T) {
+	t.Parallel()
+	m := withOpenEtcdSnapshot(t)
+	require.Contains(t, m.ok("m10", "arakoon restore etcd.db"), "has users, but access control is OFF")
+
+	m.ok("m10", "rm -r data; mkdir data; arakoon tls init")
+	require.Regexp(t, "--admin NAME.*--no-users", m.exits(term.ExitUsage, "m10", "arakoon restore etcd.db"))
+	require.NotContains(t, m.ok("m10", "arakoon restore etcd.db --admin admin"), "OFF")
 }
 
 func TestEtcdSnapshot_RestoreKeepsTheUsersAndReportsWhatIsLeftOut(t *testing.T) {

@@ -89,7 +89,7 @@ func TestRestore_NothingIsServedBeforeTheData(t *testing.T) {
 // The procedure of etcd restores the snapshot on every member.
 func TestRestore_OnEveryMemberElectsNoMaster(t *testing.T) {
 	t.Parallel()
-	m := withEtcdSnapshot(t)
+	m := withOpenEtcdSnapshot(t)
 	m.writeConfig(fileOf("", 0, 1, 2), 0, 1, 2)
 	for _, n := range shortCases(1, 0, 1, 2) {
 		restore := fmt.Sprint("mkdir -p data; arakoon restore ../m10/etcd.db -o json --node arakoon_", n)
