@@ -21,6 +21,9 @@ type smallBuckets map[string]map[string][]byte
 
 // exportPolicy returns the buckets that give each user the same access to the etcd key space as policy does, or less.
 // Authentication stays enabled even if no user can log in, because the snapshot would otherwise admit everyone.
+//
+// etcd needs the user root for its own tasks, but a missing one is not added. Any certificate with that name would
+// then give access to everything.
 func exportPolicy(policy *auth.Policy) (smallBuckets, error) {
 	b := smallBuckets{bucketAuth: {}, bucketRoles: {}, bucketUsers: {}, bucketOmitted: {}}
 	for _, name := range policy.Roles() {

@@ -213,8 +213,9 @@ func TestEtcdEnforcesThePredefinedRolesInASnapshot(t *testing.T) {
 	m.etcdctl("auth", "enable")
 	snapshot := filepath.Join(t.TempDir(), "snapshot.db")
 	m.etcdctl("snapshot", "save", snapshot, "--user", "operator:secret")
-	require.Contains(t, eventually(t, harness.Binary(t), "backup", "verify", snapshot),
-		`2 ("the right of app to grant roles", "the token of admin")`)
+	report := eventually(t, harness.Binary(t), "backup", "verify", snapshot, "-o", "jsonl")
+	require.Contains(t, report, `["the right of app to grant roles","the token of admin"]`)
+	require.Contains(t, report, "lacks the user root")
 
 	s.kill()
 	s.restore(snapshot, s.members)
@@ -232,4 +233,10 @@ func TestEtcdEnforcesThePredefinedRolesInASnapshot(t *testing.T) {
 		_, err := harness.Output("", etcdcluster.Etcdctl(t), append(strings.Fields(line), "--endpoints", m.clients)...)
 		require.ErrorContains(t, err, reason, line)
 	}
+
+	// This is the reason for the warning.
+	require.Equal(t, "503", httpStatus(m.clients+"/health"))
+	m.etcdctl("user", "add", "root:secret", "--user", "operator:secret")
+	m.etcdctl("user", "grant-role", "root", "root", "--user", "operator:secret")
+	require.Equal(t, "200", httpStatus(m.clients+"/health"))
 }

@@ -42,10 +42,12 @@ func TestExchangeOfTheBinaryAndTheWayBackKeepObjects(t *testing.T) {
 		_, err := harness.Output("", harness.Binary(t), "user", "add", "admin", "--endpoints", url,
 			"--tls-ca-cert", files.CA, "--tls-cert", files.Cert, "--tls-key", files.Key)
 		require.NoError(t, err)
-		m.saveSnapshot(url, "arakoon.db")
+		m.addRoot(url)
+		m.runEtcdctl(url, "snapshot save arakoon.db")
 		m.etcd.Close()
 		m.etcdOptions.Restore = []string{etcdutl, "snapshot", "restore", g.path("arakoon.db"),
 			"--bump-revision=1000000", "--mark-compacted"}
 		m.etcd = etcdcluster.Start(t, m.etcdOptions)
+		m.runEtcdctl(url, "auth disable")
 	})
 }

@@ -87,7 +87,14 @@ func (m *migration) moveToArakoon() {
 	m.guide.shell("arakoon user add kube-apiserver --role admin")
 }
 
+// addRoot adds the user without which an etcd that requires authentication is not healthy.
+func (m *migration) addRoot(url string) {
+	m.runEtcdctl(url, "user add root:secret")
+	m.runEtcdctl(url, "user grant-role root root")
+}
+
 func (m *migration) moveToEtcd() {
+	m.addRoot(m.arakoon.EtcdURLs()[0])
 	m.guide.shell(`arakoon user role --revoke kube-apiserver admin ""`)
 	m.runEtcdctl(m.arakoon.EtcdURLs()[0], "snapshot save arakoon.db")
 	m.arakoon.StopNodes(m.arakoon.Names()...)

@@ -232,16 +232,18 @@ func (e *EtcdSnapshot) Warnings() (warnings []string) {
 	if slices.Contains(s.Alarms.First, etcdsnapshot.AlarmCorrupt) {
 		warnings = append(warnings, "etcd had raised the alarm CORRUPT, so the data of its members differed. Next: check that the snapshot was taken from a healthy member")
 	}
-	if e.IsFromArakoon() && !s.Policy.Open() && !slices.ContainsFunc(s.Policy.EtcdUsers(), isAdminWithPassword) {
-		warnings = append(warnings, "the snapshot requires authentication, but has the password of no admin. Only a client "+
-			"certificate can administer a cluster that is restored from it, for which etcd needs --client-cert-auth. "+
-			"Next, if you have no such certificate: set an admin's password with etcdctl user passwd, and take a new snapshot")
+	if e.IsFromArakoon() && !s.Policy.Open() && !slices.ContainsFunc(s.Policy.EtcdUsers(), isUsableRoot) {
+		warnings = append(warnings, "the snapshot requires authentication, but lacks the user root, its role or its password. "+
+			"Unlike Arakoon, etcd needs that user for its health checks and to expire leases, and other admins may be unable "+
+			"to log in. Next, before a move to etcd: run etcdctl user add root (or user passwd root) and "+
+			"etcdctl user grant-role root root, and take a new snapshot")
 	}
 	return warnings
 }
 
-func isAdminWithPassword(u auth.EtcdUser) bool {
-	return u.Bcrypt != "" && slices.Contains(u.Roles, auth.Root)
+// isUsableRoot reports whether u is etcd's root, and has a password unless it was deliberately added without one.
+func isUsableRoot(u auth.EtcdUser) bool {
+	return u.Name == auth.Root && slices.Contains(u.Roles, auth.Root) && (u.Bcrypt != "" || u.NoPassword)
 }
 
 // Object returns the JSON description of the snapshot.
