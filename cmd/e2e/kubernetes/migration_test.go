@@ -67,7 +67,8 @@ func (m *migration) createCustomResource() {
 // runEtcdctl runs a command with the certificate of the user admin.
 func (m *migration) runEtcdctl(url, command string) {
 	files := m.arakoon.Config().TLS
-	m.guide.shell(fmt.Sprintf("etcdctl --endpoints %s --cacert %s --cert %s --key %s %s", url, files.CA, files.Cert, files.Key, command))
+	m.guide.shell(fmt.Sprintf("etcdctl --endpoints %s --cacert %s --cert %s --key %s %s",
+		url, files.CA, files.Cert, files.Key, command))
 }
 
 func (m *migration) moveToArakoon() {

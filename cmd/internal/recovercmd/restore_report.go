@@ -60,7 +60,8 @@ func (r *restoreRun) warnings() []string {
 			"Next, to enforce the users: etcdctl auth enable")
 	case c.Enforced && !r.identifiesClients():
 		warnings = append(warnings, fmt.Sprintf("the backup has users, but %s does not use TLS on the client port, so every client without a token or a password is the user %s. "+
-			"Next: unless you have the token or the password of an admin, enable TLS before you start the nodes", r.cfg.File, command.Anonymous))
+			"Next: unless you have the token or the password of an admin, enable TLS before you start the nodes",
+			r.cfg.File, command.Anonymous))
 	}
 	for _, a := range r.responses {
 		if a.Applied > r.result.Point.Instance {
