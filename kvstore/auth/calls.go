@@ -194,6 +194,8 @@ func checkRoleName(name string) error {
 	switch {
 	case name == "":
 		return ErrRoleEmpty
+	case len(name) > command.MaxGrantBytes:
+		return badInput("the name of the role has %d bytes, but at most %d are allowed", len(name), command.MaxGrantBytes)
 	case strings.HasPrefix(name, predefinedPrefix):
 		return badInput("the names that begin with %s are reserved for the predefined roles, which need not be created: "+
 			"grant it directly, or choose another name", predefinedPrefix)

@@ -159,10 +159,6 @@ func snapshotError(err error) error {
 	case errors.Is(err, replica.ErrUnconfirmed), errors.Is(err, replica.ErrNoBackupState):
 		code = codes.FailedPrecondition
 		next = "use another node. If the cluster has no master, arakoon backup create --allow-stale saves the state that a node has"
-	case errors.Is(err, etcdsnapshot.ErrNoAdmin):
-		code = codes.FailedPrecondition
-		next = "add another admin with etcdctl user add NAME and etcdctl user grant-role NAME root, " +
-			"or run arakoon backup create, which keeps the revocations"
 	case errors.Is(err, mvcc.ErrRestoring):
 		code = codes.FailedPrecondition
 		next = "restore a backup whose etcd key space is complete"

@@ -2,7 +2,6 @@ package etcdsnapshot
 
 import (
 	"cmp"
-	"errors"
 	"slices"
 	"strings"
 
@@ -13,8 +12,9 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// ErrNoAdmin is returned by NewWriter if the snapshot would require authentication, but have no admin.
-var ErrNoAdmin = errors.New("every admin has revoked certificates, which etcd would accept again")
+// spareAdmin names the admin that a snapshot gets if all others have revoked certificates. It has no password, so only
+// the owner of the CA can become that user. A backup job must not fail because an admin's key was replaced.
+const spareAdmin = "arakoon-snapshot-admin"
 
 // smallBuckets holds entries by bucket and key.
 type smallBuckets map[string]map[string][]byte
@@ -24,7 +24,7 @@ type smallBuckets map[string]map[string][]byte
 //
 // etcd needs the user root for its own tasks, but a missing one is not added. Any certificate with that name would
 // then give access to everything.
-func exportPolicy(policy *auth.Policy) (smallBuckets, error) {
+func exportPolicy(policy *auth.Policy) smallBuckets {
 	b := smallBuckets{bucketAuth: {}, bucketRoles: {}, bucketUsers: {}, bucketOmitted: {}}
 	for _, name := range policy.Roles() {
 		b.addRole(policy, name)
@@ -38,13 +38,18 @@ func exportPolicy(policy *auth.Policy) (smallBuckets, error) {
 	}
 	b.omit(policy.HasUser(command.Anonymous), "the access of unauthenticated clients")
 	if policy.Open() {
-		return b, nil
+		return b
 	}
 	if !hasAdmin {
-		return nil, ErrNoAdmin
+		name := spareAdmin
+		for policy.HasUser(name) {
+			name = "_" + name
+		}
+		b.add(bucketUsers, &authpb.User{Name: []byte(name), Roles: []string{auth.Root}})
+		b.omit(true, "every admin, so a certificate with the name "+name+" takes that role")
 	}
 	b[bucketAuth][authEnabledKey] = []byte{1}
-	return b, nil
+	return b
 }
 
 func (b smallBuckets) add(bucket string, m namedMessage) {

@@ -209,13 +209,17 @@ func TestExport_NeverGivesMoreAccessAndListsWhatItOmits(t *testing.T) {
 		"the password of native", "the right of native to grant roles", "the token of native"}, s.Omitted.First)
 }
 
-func TestExport_RefusesToLeaveEtcdWithoutAnAdmin(t *testing.T) {
-	_, err := writeUsers(t, policyAfter(t, pinKey("admin")))
-	require.ErrorIs(t, err, ErrNoAdmin)
-
-	file, err := writeUsers(t, policyAfter(t, pinKey("admin"), command.AuthCall{Op: command.AuthDisable}))
+func TestExport_NeverLeavesEtcdWithoutAnAdmin(t *testing.T) {
+	file, err := writeUsers(t, policyAfter(t, pinKey("admin")))
 	require.NoError(t, err)
 	s, err := readBytes(file)
+	require.NoError(t, err)
+	require.False(t, s.Policy.Open())
+	require.Equal(t, []auth.EtcdUser{{Name: "admin"}, {Name: spareAdmin, Roles: []string{auth.Root}}}, s.Policy.EtcdUsers())
+
+	file, err = writeUsers(t, policyAfter(t, pinKey("admin"), command.AuthCall{Op: command.AuthDisable}))
+	require.NoError(t, err)
+	s, err = readBytes(file)
 	require.NoError(t, err)
 	require.True(t, s.Policy.Open())
 	require.Equal(t, []auth.EtcdUser{{Name: "admin"}}, s.Policy.EtcdUsers())

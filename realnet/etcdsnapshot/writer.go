@@ -64,19 +64,16 @@ type Writer struct {
 }
 
 // NewWriter reads the keys of space and computes the size of the snapshot. It returns mvcc.ErrRestoring
-// if the key space is incomplete, and ErrNoAdmin if policy cannot be saved. The key space and the file from scratch
+// if the key space is incomplete. The key space and the file from scratch
 // must remain usable until Write has returned.
 func NewWriter(space mvcc.BatchReader, policy *auth.Policy, scratch Scratch) (*Writer, error) {
 	return newWriter(space, policy, scratch, sortBytes)
 }
 
 func newWriter(space mvcc.BatchReader, policy *auth.Policy, scratch Scratch, runBytes int) (*Writer, error) {
-	small, err := exportPolicy(policy)
-	if err != nil {
-		return nil, err
-	}
-	w := &Writer{space: space, scratch: scratch, small: small, index: sorter{scratch: scratch, runBytes: runBytes}}
-	err = w.buildIndex()
+	w := &Writer{space: space, scratch: scratch, small: exportPolicy(policy),
+		index: sorter{scratch: scratch, runBytes: runBytes}}
+	err := w.buildIndex()
 	if err == nil {
 		w.layout, err = w.build(newBuilder(nil), w.countChanges)
 	}

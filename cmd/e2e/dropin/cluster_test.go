@@ -131,11 +131,9 @@ func TestASingleNodeNotifiesSystemdAndIsManagedThroughItsClientURL(t *testing.T)
 		}
 	}
 	require.Equal(t, "404", httpStatus(append(admin, m.clients+"/debug/pprof/")...))
-	for _, call := range []string{"user add u:p", "auth enable"} {
-		_, err := harness.Output("", etcdcluster.Etcdctl(t), append(strings.Fields(call), "--endpoints", m.clients)...)
-		require.ErrorContains(t, err, "is not supported. Next: ")
-		require.NotRegexp(t, fileAdvice, err.Error())
-	}
+	_, refusal := harness.Output("", etcdcluster.Etcdctl(t), "downgrade", "validate", "3.6", "--endpoints", m.clients)
+	require.ErrorContains(t, refusal, "is not supported. Next: ")
+	require.NotRegexp(t, fileAdvice, refusal.Error())
 
 	m.arakoon("backup", "create", m.dir+".backup")
 	require.Equal(t, "200", httpStatus(append(admin, "-XPOST", m.clients+"/acknowledge")...))
