@@ -90,11 +90,13 @@ func (p *Policy) IncompleteHash(name string) string {
 	return ""
 }
 
-// CompleteHash returns the value for command.AuthCall.Hash, given a password and its valid bcrypt hash. It reuses the
-// salt of that hash, so nodes that serve the first logins of a user at the same time compute the same result.
-func CompleteHash(password, bcrypt string) []byte {
-	salt := [command.SaltBytes]byte([]byte(bcrypt[len("$2a$10$"):]))
-	hash := command.HashPassword(password, salt, command.PasswordIterations)
+// CompleteHash returns the value for command.AuthCall.Hash. It derives the salt from nonce.
+//
+// Each call needs a new nonce. A client may set the same bcrypt hash again, and a salt that depended only on that hash
+// would then make the revoked tokens of the user valid again.
+func CompleteHash(password, nonce string) []byte {
+	salt := sha256.Sum256([]byte(nonce))
+	hash := command.HashPassword(password, [command.SaltBytes]byte(salt[:]), command.PasswordIterations)
 	return hash[:]
 }
 

@@ -81,7 +81,7 @@ func (s *Server) completePassword(ctx context.Context, r *pb.AuthenticateRequest
 			return true // another login came first, and the caller's own check follows
 		}
 		if bcrypt.CompareHashAndPassword([]byte(hash), []byte(r.Password)) == nil {
-			call.Hash = auth.CompleteHash(r.Password, hash)
+			call.Hash = auth.CompleteHash(r.Password, rand.Text())
 		}
 		return call.Hash != nil
 	})

@@ -186,5 +186,8 @@ func (s *Server) serveInSession(stream *serverStream, method string, desc grpc.S
 	if err != nil || se.validIn(policy) {
 		return cmp.Or(err, errNoState)
 	}
+	if policy.Open() {
+		return errLoginEnded
+	}
 	return rpctypes.ErrGRPCInvalidAuthToken
 }

@@ -1,7 +1,9 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
+	"crypto/rand"
 	"encoding/base64"
 	"errors"
 
@@ -96,7 +98,8 @@ func (s *Server) RoleGrantPermission(
 	ctx context.Context, r *pb.AuthRoleGrantPermissionRequest,
 ) (*pb.AuthRoleGrantPermissionResponse, error) {
 	if r.Perm == nil {
-		return nil, rpctypes.ErrGRPCPermissionNotGiven
+		_, err := s.policyForAdmin(ctx)
+		return nil, cmp.Or(err, rpctypes.ErrGRPCPermissionNotGiven)
 	}
 	permission := command.Permission{Key: string(r.Perm.Key), End: string(r.Perm.RangeEnd)}
 	if _, known := authpb.Permission_Type_name[int32(r.Perm.PermType)]; known {
@@ -210,7 +213,7 @@ func (c *caller) addHashes(ctx context.Context, call *command.AuthCall, password
 		var hash []byte
 		if hash, failure = bcrypt.GenerateFromPassword([]byte(password), bcrypt.DefaultCost); failure == nil {
 			call.Bcrypt = string(hash)
-			call.Hash = auth.CompleteHash(password, call.Bcrypt)
+			call.Hash = auth.CompleteHash(password, rand.Text())
 		}
 		return true
 	})
