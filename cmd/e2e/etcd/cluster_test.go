@@ -88,6 +88,7 @@ func launchEtcd(ctx context.Context, binary, dir string, spec control.Spec) (clu
 		"--heartbeat-interval=20",
 		"--election-timeout=200",
 		"--watch-progress-notify-interval=1s",
+		"--bcrypt-cost=4",
 	}
 	opts := etcdcluster.Options{Members: spec.Members, Flags: flags}
 	c, err := etcdcluster.Launch(ctx, binary, dir, opts)

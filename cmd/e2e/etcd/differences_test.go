@@ -21,9 +21,11 @@ import (
 type difference struct {
 	// topic is the first column of the row that describes the difference in the etcd guide.
 	topic string
-	// example is a call that shows the difference in the state that checkExamples sets up.
+	// example shows the difference in the state that prepareExamples and addUsers set up. It is a call or a
+	// func(*differential).
 	example any
-	// erase removes the difference from x, and reports whether x had it.
+	// erase removes the difference from x, and reports whether x had it. If only one store has executed the call, it
+	// also brings both into the same state again.
 	erase func(x *exchange) bool
 }
 
@@ -41,7 +43,10 @@ var (
 	duplicate = resultOf(rpctypes.ErrGRPCDuplicateKey).err
 )
 
-var allowedDifferences = []difference{
+func allowedDifferences() []difference { return append(accessDifferences(), keyDifferences...) }
+
+// keyDifferences do not depend on users.
+var keyDifferences = []difference{
 	{
 		topic:   "Header of a nested transaction",
 		example: txnOf(txnOf()),
@@ -146,7 +151,7 @@ func TestDifferential_GuideListsTheAllowedDifferences(t *testing.T) {
 		topic, _, _ := strings.Cut(strings.TrimPrefix(row, "| "), " | ")
 		documented = append(documented, topic)
 	}
-	for _, d := range allowedDifferences {
+	for _, d := range allowedDifferences() {
 		allowed = append(allowed, d.topic)
 	}
 	require.ElementsMatch(t, allowed, documented)

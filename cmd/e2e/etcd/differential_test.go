@@ -18,6 +18,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	lockpb "go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
@@ -35,29 +37,72 @@ const (
 	callsPerRound = 200
 	// maxReported is the number of unexpected differences after which the test stops.
 	maxReported = 5
+
+	// One of these phrases begins the report of each failure.
+	unexpectedDifference = "unexpected difference"
+	excessAccess         = "more access than on etcd"
 )
 
 // TestDifferential_RandomCallsMatchEtcd sends the same random calls to a node and to a real etcd,
 // and compares all responses and watch events. Only allowedDifferences may occur.
 func TestDifferential_RandomCallsMatchEtcd(t *testing.T) {
-	d := &differential{t: t, ours: dialAlone(t, arakoon), theirs: dialAlone(t, realEtcd),
-		seen: map[string]int{}, mayHaveRecreated: map[int64]bool{}}
-	d.generator = callGenerator{Rand: rand.New(rand.NewPCG(harness.Seed(t), 0)), revision: 1}
-	d.checkExamples()
+	d := newDifferential(t, 0)
+	d.prepareExamples()
+	d.checkExamples(keyDifferences)
 	for d.calls < randomCalls {
 		d.round()
 	}
-	t.Logf("compared %d random calls, of which %d failed on etcd, and %d watchers with %d events", d.calls, d.refused, d.watchers, d.events)
-	for _, allowed := range allowedDifferences {
-		t.Logf("%5d x %s", d.seen[allowed.topic], allowed.topic)
+	d.logTotals()
+}
+
+// TestDifferential_RandomCallsOfUsersMatchEtcd adds all calls of the Auth service, and makes each call with
+// the token of a random user, with a stale token or with none.
+func TestDifferential_RandomCallsOfUsersMatchEtcd(t *testing.T) {
+	d := newDifferential(t, 2)
+	d.prepareExamples()
+	d.addUsers()
+	d.checkExamples(accessDifferences())
+	for d.calls < harness.Size(20_000, 2_000) {
+		d.round()
 	}
+	d.logTotals()
+	d.checkOutcomes()
+}
+
+// TestDifferential_RevokedTokenStaysInvalid sets the same hash of a password twice, as an installer may do.
+func TestDifferential_RevokedTokenStaysInvalid(t *testing.T) {
+	d := newDifferential(t, 3)
+	d.addUsers()
+	setHash := &pb.AuthUserChangePasswordRequest{Name: readWriteUser, HashedPassword: d.hashes["hashed"]}
+	d.exchange(setHash)
+	revoked := d.tokensOf(readWriteUser)
+	d.exchange(setHash)
+	d.tokensOf(readWriteUser)
+	assert.Equal(t, invalidToken, d.exchangeAs(revoked, &pb.RangeRequest{Key: keyA}).ours.err)
+}
+
+// TestControlDifferentialDetectsExcessAccess imitates a node that does not authorize the previous value of a put.
+func TestControlDifferentialDetectsExcessAccess(t *testing.T) {
+	d := newDifferential(t, 3)
+	d.addUsers()
+	var failures []string
+	d.fail = func(report string) { failures = append(failures, report) }
+	writer := d.tokensOf(writeOnlyUser)
+	put := &pb.PutRequest{Key: keyA, PrevKv: true}
+	d.exchangeAs(writer, put)
+	require.Empty(t, failures)
+
+	writer.ours = d.admin.ours
+	d.exchangeAs(writer, put)
+	require.Len(t, failures, 2)
+	assert.Contains(t, failures[0], excessAccess)
+	assert.Contains(t, failures[1], unexpectedDifference)
 }
 
 // TestDifferential_PagedListsMatchEtcd reads lists page by page at the revision of their first page,
 // while keys are created, updated and deleted between the pages.
 func TestDifferential_PagedListsMatchEtcd(t *testing.T) {
-	d := &differential{t: t, ours: dialAlone(t, arakoon), theirs: dialAlone(t, realEtcd), seen: map[string]int{}}
-	d.generator = callGenerator{Rand: rand.New(rand.NewPCG(harness.Seed(t), 1)), revision: 1}
+	d := newDifferential(t, 1)
 	g := &d.generator
 	for range 150 {
 		d.exchange(g.podUpdate())
@@ -99,20 +144,52 @@ type differential struct {
 	// mayHaveRecreated holds the revisions in which a transaction may have deleted a key and put it
 	// again. If such a revision is compacted, etcd 3.7 loses the key and exits when it is read.
 	mayHaveRecreated map[int64]bool
+	running          []*watcherPair
+	fail             func(report string)
+	userState
 
-	calls, refused, watchers, events, unexpected int
+	calls, refused, watchers, events int
 }
 
-// checkExamples checks that every allowed difference still exists.
-func (d *differential) checkExamples() {
+// newDifferential starts both stores. Tests with different streams make different random calls for one seed.
+func newDifferential(t *testing.T, stream uint64) *differential {
+	d := &differential{t: t, ours: dialAlone(t, arakoon), theirs: dialAlone(t, realEtcd),
+		seen: map[string]int{}, mayHaveRecreated: map[int64]bool{}, userState: newUserState()}
+	d.generator = callGenerator{Rand: rand.New(rand.NewPCG(harness.Seed(t), stream)), revision: 1}
+	failures := 0
+	d.fail = func(report string) {
+		t.Error(report)
+		failures++
+		require.Less(t, failures, maxReported)
+	}
+	return d
+}
+
+func (d *differential) logTotals() {
+	d.t.Logf("compared %d random calls, of which %d failed on etcd, and %d watchers with %d events",
+		d.calls, d.refused, d.watchers, d.events)
+	for _, allowed := range allowedDifferences() {
+		d.t.Logf("%5d x %s", d.seen[allowed.topic], allowed.topic)
+	}
+}
+
+func (d *differential) prepareExamples() {
 	d.exchange(&pb.LeaseGrantRequest{ID: 1, TTL: 100_000})
 	for _, key := range []string{"c", "b", "a", "a"} {
 		d.exchange(&pb.PutRequest{Key: []byte(key), Lease: 1})
 	}
 	d.exchange(&pb.CompactionRequest{Revision: exampleRevision, Physical: true})
-	for _, allowed := range allowedDifferences {
+}
+
+// checkExamples checks that each of the differences still exists.
+func (d *differential) checkExamples(differences []difference) {
+	for _, allowed := range differences {
 		before := d.seen[allowed.topic]
-		d.call(allowed.example)
+		if script, isScript := allowed.example.(func(*differential)); isScript {
+			script(d)
+		} else {
+			d.call(d.admin, allowed.example)
+		}
 		assert.Greater(d.t, d.seen[allowed.topic], before, "the difference %q no longer exists", allowed.topic)
 	}
 }
@@ -122,17 +199,17 @@ func (d *differential) checkExamples() {
 func (d *differential) round() {
 	g := &d.generator
 	g.rarity = pick(g, 6, 30, 1000)
-	var watchers []watcherPair
 	for i := range callsPerRound {
 		if i >= callsPerRound/2 && i%20 == 0 {
-			watchers = append(watchers, d.startWatcher(g.watcher(pick(g, 0, 0, g.revision+1, g.revision+5))))
+			d.startWatcher(d.pickCaller(), g.watcher(pick(g, 0, 0, g.revision+1, g.revision+5)))
 		}
-		call := g.call()
-		if c, compacts := call.(*pb.CompactionRequest); compacts && (len(watchers) > 0 || d.mayHaveRecreated[c.Revision]) {
+		caller, call := d.nextCall()
+		if c, compacts := call.(*pb.CompactionRequest); compacts && (len(d.running) > 0 || d.mayHaveRecreated[c.Revision]) {
 			continue
 		}
 		d.calls++
-		d.call(call)
+		situation := d.situationOf(caller)
+		d.count(situation, call, d.call(caller, call))
 		if t, isTxn := call.(*pb.TxnRequest); isTxn && deletesToTheEnd(t) {
 			d.mayHaveRecreated[g.revision] = true
 		}
@@ -145,61 +222,87 @@ func (d *differential) round() {
 		if g.unusual() {
 			start = pick[int64](g, -1, math.MinInt64)
 		}
-		watchers = append(watchers, d.startWatcher(g.watcher(start)))
+		d.startWatcher(d.pickCaller(), g.watcher(start))
 	}
-	d.finishWatchers(watchers)
+	d.finishWatchers()
 	d.exchange(&pb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}})
 }
 
-// call makes a call on both stores. If only one of them executed a transaction, they would have
-// different keys from then on. A transaction is therefore first sent in a branch that is validated
-// but not taken.
-func (d *differential) call(call any) {
+// call makes a call on both stores and returns etcd's result. If only one of them executed a transaction, they would
+// have different keys from then on. A transaction is therefore first sent in a branch that is validated but not taken.
+func (d *differential) call(caller *tokenPair, call any) callResult {
 	if t, isTxn := call.(*pb.TxnRequest); isTxn {
-		if x := d.exchange(&pb.TxnRequest{Failure: []*pb.RequestOp{operation(t)}}); x.ours.err != "" || x.theirs.err != "" {
-			d.refused++
-			return
+		switch x := d.exchange(notTaken(t)); {
+		case x.ours.err != x.theirs.err:
+			return callResult{err: cmp.Or(x.theirs.err, x.ours.err)}
+		case x.theirs.err != "":
+			call = notTaken(t)
 		}
 	}
-	if d.exchange(call).theirs.err != "" {
-		d.refused++
-	}
+	return d.exchangeAs(caller, call).theirs
 }
 
-// exchange makes a call on both stores and returns their results.
-func (d *differential) exchange(call any) exchange {
-	x := exchange{call: call, ours: d.ours.call(d.t.Context(), call), theirs: d.theirs.call(d.t.Context(), call)}
-	for _, m := range x.theirs.messages {
+// notTaken returns a transaction that has no effect, but is validated and authorized like t.
+func notTaken(t *pb.TxnRequest) *pb.TxnRequest {
+	return &pb.TxnRequest{Failure: []*pb.RequestOp{operation(t)}}
+}
+
+// exchange is like exchangeAs for a caller with all rights.
+func (d *differential) exchange(call any) exchange { return d.exchangeAs(d.admin, call) }
+
+// exchangeAs makes a call on both stores, compares their results, and returns them.
+func (d *differential) exchangeAs(caller *tokenPair, call any) exchange {
+	ctx := d.t.Context()
+	x := exchange{test: d, caller: caller, call: call, leaseKeys: d.keysOfLeases(caller, call)}
+	x.ours = d.ours.call(withToken(ctx, caller.ours), call)
+	x.theirs = d.theirs.call(withToken(ctx, caller.theirs), call)
+	d.takeTokens(x)
+	d.checkNoExcess(x)
+	reconciled := d.compare(x)
+	for _, m := range reconciled.theirs.messages {
 		header := m.(interface{ GetHeader() *pb.ResponseHeader }).GetHeader()
 		d.generator.revision = max(d.generator.revision, header.GetRevision())
 	}
-	d.compare(x)
+	if reconciled.theirs.err == "" {
+		d.observe(reconciled)
+	}
 	return x
 }
 
-func (d *differential) compare(x exchange) {
+// compare fails the test if the results differ in a way that is not allowed. It returns x without the allowed
+// differences.
+func (d *differential) compare(x exchange) exchange {
 	if x.agrees() {
-		return
+		return x
 	}
-	report := fmt.Sprintf("at revision %d: %T %.3000v\narakoon: %.3000v\netcd:    %.3000v", d.generator.revision, x.call,
-		fmt.Sprint(x.call), x.ours, x.theirs)
-	for _, allowed := range allowedDifferences {
+	report := x.String()
+	for _, allowed := range allowedDifferences() {
 		if allowed.erase(&x) {
 			d.seen[allowed.topic]++
 		}
 		if x.agrees() {
-			return
+			return x
 		}
 	}
-	d.t.Error("unexpected difference " + report)
-	d.unexpected++
-	require.Less(d.t, d.unexpected, maxReported)
+	d.fail(unexpectedDifference + " " + report)
+	return x
 }
 
 // exchange is one call with its result on both stores.
 type exchange struct {
+	test         *differential
+	caller       *tokenPair
 	call         any
 	ours, theirs callResult
+	// leaseKeys holds the keys that each existing lease of the call had before it. See keysOfLeases.
+	leaseKeys map[int64][][]byte
+	// lost is not nil if the call is a watcher that has lost its access.
+	lost *lostAccess
+}
+
+func (x *exchange) String() string {
+	return fmt.Sprintf("at revision %d for a caller %s: %T %.3000v\narakoon: %.3000v\netcd:    %.3000v",
+		x.test.generator.revision, x.test.describe(x.caller), x.call, fmt.Sprint(x.call), x.ours, x.theirs)
 }
 
 // callResult holds the responses to a call, or the code and message of its error.
@@ -246,6 +349,8 @@ type endpoint struct {
 	pb.KVClient
 	pb.LeaseClient
 	pb.WatchClient
+	pb.AuthClient
+	lockpb.LockClient
 }
 
 // dialAlone starts a cluster of one member and connects to it.
@@ -256,7 +361,12 @@ func dialAlone(t *testing.T, s store) endpoint {
 	conn, err := grpc.NewClient(c.Endpoints()[0], grpc.WithTransportCredentials(insecure.NewCredentials()))
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
-	return endpoint{pb.NewKVClient(conn), pb.NewLeaseClient(conn), pb.NewWatchClient(conn)}
+	return endpointOf(conn)
+}
+
+func endpointOf(conn *grpc.ClientConn) endpoint {
+	return endpoint{pb.NewKVClient(conn), pb.NewLeaseClient(conn), pb.NewWatchClient(conn), pb.NewAuthClient(conn),
+		lockpb.NewLockClient(conn)}
 }
 
 func (e endpoint) call(ctx context.Context, call any) callResult {
@@ -292,11 +402,25 @@ func (e endpoint) callOnce(ctx context.Context, call any) (proto.Message, error)
 		return e.timeToLive(ctx, r)
 	case *pb.LeaseKeepAliveRequest:
 		return e.keepAlive(ctx, r)
-	default:
-		response, err := e.LeaseLeases(ctx, r.(*pb.LeaseLeasesRequest))
+	case *pb.LeaseLeasesRequest:
+		response, err := e.LeaseLeases(ctx, r)
 		slices.SortFunc(response.GetLeases(), func(a, b *pb.LeaseStatus) int { return cmp.Compare(a.ID, b.ID) })
 		return response, err
+	case *lockpb.LockRequest:
+		return withDenialCode(e.Lock(ctx, r))
+	case *lockpb.UnlockRequest:
+		return withDenialCode(e.Unlock(ctx, r))
+	default:
+		return e.callAuth(ctx, call)
 	}
+}
+
+// withDenialCode gives a denial of the Lock service, which has the code UNKNOWN, the code of the other services.
+func withDenialCode(response proto.Message, err error) (proto.Message, error) {
+	if resultOf(err).err == "Unknown: "+rpctypes.ErrPermissionDenied.Error() {
+		return nil, rpctypes.ErrGRPCPermissionDenied
+	}
+	return response, err
 }
 
 // streamRange merges the messages of the stream, because the API does not define their sizes.
@@ -336,9 +460,7 @@ func (e endpoint) keepAlive(ctx context.Context, r *pb.LeaseKeepAliveRequest) (p
 	if err != nil {
 		return nil, err
 	}
-	if err := stream.Send(r); err != nil {
-		return nil, err
-	}
+	_ = stream.Send(r) // if the stream has failed, Recv reports the error
 	return stream.Recv()
 }
 
@@ -359,9 +481,7 @@ func (e endpoint) runWatchScript(ctx context.Context, script watchScript) (respo
 		} else if create == nil {
 			request.RequestUnion = &pb.WatchRequest_CancelRequest{CancelRequest: &pb.WatchCancelRequest{WatchId: last.WatchId}}
 		}
-		if err := stream.Send(request); err != nil {
-			return nil, err
-		}
+		_ = stream.Send(request) // if the stream has failed, Recv reports the error
 		expected := 1
 		if create.GetStartRevision() == compactedRevision {
 			expected = 2 // the watcher is created and then cancelled
@@ -378,7 +498,9 @@ func (e endpoint) runWatchScript(ctx context.Context, script watchScript) (respo
 
 // watcherPair is the same watcher on both stores.
 type watcherPair struct {
+	caller       *tokenPair
 	request      *pb.WatchCreateRequest
+	lost         *lostAccess
 	ours, theirs *runningWatcher
 }
 
@@ -391,20 +513,31 @@ type runningWatcher struct {
 	done chan callResult
 }
 
-func (d *differential) startWatcher(r *pb.WatchCreateRequest) watcherPair {
-	start := func(e endpoint) *runningWatcher {
-		ctx, stop := context.WithTimeout(d.t.Context(), 5*harness.Timeout)
+func (d *differential) startWatcher(caller *tokenPair, r *pb.WatchCreateRequest) {
+	start := func(e endpoint, token string) *runningWatcher {
+		ctx, stop := context.WithTimeout(withToken(d.t.Context(), token), 5*harness.Timeout)
 		w := &runningWatcher{stop: stop, done: make(chan callResult, 1)}
 		var err error
 		w.stream, err = e.Watch(ctx)
 		require.NoError(d.t, err)
-		require.NoError(d.t, w.stream.Send(createRequest(r)))
+		_ = w.stream.Send(createRequest(r)) // if the stream has failed, Recv reports the error
 		w.created, err = w.stream.Recv()
-		require.NoError(d.t, err)
-		go func() { w.done <- w.receive() }()
+		if err != nil {
+			w.done <- resultOf(err)
+		} else {
+			go func() { w.done <- w.receive() }()
+		}
 		return w
 	}
-	return watcherPair{r, start(d.ours), start(d.theirs)}
+	if !d.enabled {
+		caller = noToken // both stores ignore the token
+	}
+	w := &watcherPair{caller: caller, request: r, ours: start(d.ours, caller.ours), theirs: start(d.theirs, caller.theirs)}
+	if w.theirs.created.GetCanceled() {
+		d.finishWatcher(w) // the reason depends on the current roles
+	} else {
+		d.running = append(d.running, w)
+	}
 }
 
 // receive merges all responses after the first, because the API does not define how events are
@@ -414,7 +547,9 @@ func (w *runningWatcher) receive() callResult {
 	for !w.created.Canceled && !merged.Canceled {
 		r, err := w.stream.Recv()
 		if err != nil {
-			return resultOf(err)
+			result := resultOf(nil, w.created, merged)
+			result.err = resultOf(err).err
+			return result
 		}
 		if r.WatchId == -1 { // a progress notification: all events up to its revision have arrived
 			merged.Header = r.Header
@@ -441,11 +576,17 @@ func (w *runningWatcher) finish() callResult {
 	}
 }
 
-func (d *differential) finishWatchers(watchers []watcherPair) {
-	for _, w := range watchers {
-		x := exchange{call: w.request, ours: w.ours.finish(), theirs: w.theirs.finish()}
-		d.watchers++
-		d.events += len(x.theirs.events())
-		d.compare(x)
+func (d *differential) finishWatchers() {
+	for _, w := range d.running {
+		d.finishWatcher(w)
 	}
+	d.running = nil
+}
+
+func (d *differential) finishWatcher(w *watcherPair) {
+	x := exchange{test: d, caller: w.caller, call: w.request, ours: w.ours.finish(), theirs: w.theirs.finish(), lost: w.lost}
+	d.watchers++
+	d.events += len(x.theirs.events())
+	d.checkNoExcess(x)
+	d.compare(x)
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"go.etcd.io/etcd/api/v3/version"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
 
@@ -27,6 +28,8 @@ import (
 const (
 	// etcd3gwTests is the number of etcd3gw's tests that pass against the real etcd.
 	etcd3gwTests = 23
+	// npmEtcd3Tests is the number of tests of the npm package etcd3 that need users.
+	npmEtcd3Tests = 17
 	// blockedTime is how long a queued contender must keep waiting to count as excluded.
 	blockedTime = time.Second
 	// librariesTimeout limits one test of a library, including the start of its interpreter.
@@ -93,6 +96,67 @@ func runEtcd3gwSuite(t *testing.T, l login) (passed int, output string) {
 	}
 	require.NoError(t, xml.Unmarshal(text, &report))
 	return report.Suite.Tests - report.Suite.Skipped, string(out)
+}
+
+// TestNpmEtcd3TestsWithUsersPass runs those tests of the npm package etcd3 that manage users and roles or log in.
+func TestNpmEtcd3TestsWithUsersPass(t *testing.T) {
+	harness.RequireTools(t, "node")
+	installed := harness.Npm(t, "etcd3@"+npmEtcd3Version, "@grpc/grpc-js@1.14.7", "mocha@10.8.2", "chai@4.5.0",
+		"chai-subset@1.6.0", "chai-as-promised@7.1.2", "sinon@9.2.4")
+	test := func(t *testing.T, c *harness.Operator) {
+		// The tests expect the layout of their repository, in which they are in lib/test and have certificates.
+		dir := t.TempDir()
+		require.NoError(t, os.CopyFS(filepath.Join(dir, "lib"), os.DirFS(filepath.Join(installed, "etcd3/lib/src"))))
+		node := c.Config().Nodes[0]
+		for name, target := range map[string]string{
+			"node_modules":                installed,
+			"proto":                       filepath.Join(installed, "etcd3/proto"),
+			"src/test/certs/certs/ca.crt": c.Config().TLS.CA,
+			"src/test/certs/certs/etcd0.localhost.crt":   node.TLSCert,
+			"src/test/certs/private/etcd0.localhost.key": node.TLSKey,
+		} {
+			require.NoError(t, os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o755))
+			require.NoError(t, os.Symlink(target, filepath.Join(dir, name)))
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), librariesTimeout)
+		defer cancel()
+		cmd := exec.CommandContext(ctx, "node", "node_modules/mocha/bin/mocha.js", "--exit", "--timeout=30s",
+			"--require=lib/test/_setup.js", "--grep=roles and auth|cancelled upon creation",
+			"lib/test/roles.test.js", "lib/test/watch.test.js")
+		cmd.Dir = dir
+		cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "ETCD_ADDR=" + c.EtcdAddress(node.Name),
+			"ETCD_VERSION=" + version.Version}
+		out, err := cmd.CombinedOutput()
+		t.Logf("%s", out)
+		require.NoError(t, err)
+		assert.Contains(t, string(out), fmt.Sprintf(" %d passing", npmEtcd3Tests))
+	}
+	// The tests have no client certificate, and delete all users. The cluster must therefore not begin with an admin.
+	configure := func(t *testing.T) *harness.Operator {
+		c := harness.NewOperator(t, localcluster.Options{Etcd: true, TLS: true, Lease: leasePeriod})
+		admitClientsWithoutCertificate(t, c)
+		return c
+	}
+	if !testing.Short() {
+		t.Run(realEtcd.name, func(t *testing.T) {
+			c := configure(t)
+			s := security{tls: true}
+			s.deployEtcd(t, c, s.login(c), nil)
+			test(t, c)
+		})
+	}
+	t.Run(arakoon.name, func(t *testing.T) {
+		c := configure(t)
+		require.NoError(t, arakoonCluster{c.Cluster}.startAll(t.Context()))
+		test(t, c)
+	})
+}
+
+func admitClientsWithoutCertificate(t *testing.T, c *harness.Operator) {
+	t.Helper()
+	require.NoError(t, c.Edit(func(text string) string {
+		return substitute(t, text, "tls_service_validate_peer = true", "tls_service_validate_peer = false")
+	}))
 }
 
 // TestJetcdAndGoClientExcludeEachOther lets jetcd, which calls the Lock and Election services, compete

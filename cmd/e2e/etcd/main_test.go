@@ -9,7 +9,7 @@
 // The package is a module of its own, so that etcd and Kubernetes do not become dependencies of
 // Arakoon. The tests need bash, and a module proxy on their first run. etcd's suites need root,
 // the tests with slow disks need root and strace, and those that install programs need Python, Java,
-// Maven and apt-get. See README.md.
+// Maven, npm and apt-get. See README.md.
 package etcd
 
 import (

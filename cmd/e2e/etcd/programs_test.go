@@ -33,6 +33,7 @@ const (
 	rustClientVersion = "0.5.1"
 	pythonEtcdVersion = "0.12.0"
 	grpcioVersion     = "1.86.1"
+	npmEtcd3Version   = "1.0.2" // the last version whose package includes its tests
 
 	etcd3gwPackage = "etcd3gw==" + etcd3gwVersion
 	jetcdArtifact  = "io.etcd:jetcd-core:" + jetcdVersion
@@ -48,6 +49,7 @@ func TestCompatibilityPageListsTheInstalledVersions(t *testing.T) {
 		"etcd-client-py": rustClientVersion,
 		"python-etcd3":   pythonEtcdVersion,
 		"grpcio":         grpcioVersion,
+		"etcd3":          npmEtcd3Version,
 		"etcdctl":        version.Version,
 	} {
 		assert.True(t, strings.Contains(page, program+" "+pinned), "the page does not list %s %s", program, pinned)

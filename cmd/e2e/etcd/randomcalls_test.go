@@ -18,6 +18,8 @@ type callGenerator struct {
 	*rand.Rand
 	revision int64 // current revision of both stores
 	rarity   int   // one in this many values is unusual
+	// preferred holds the keys that most calls use, or is empty if all keys are equally likely.
+	preferred []string
 }
 
 // streamedRange is a call to RangeStream.
@@ -34,13 +36,18 @@ func (g *callGenerator) unusual() bool    { return g.oneIn(g.rarity) }
 
 func (g *callGenerator) rarely(n int64) int64 { return pick(g, n, 0, 0, 0, 0, 0) }
 
-// key returns one of 12 keys. With more keys, etcd's sort is not stable, and the order of entries
+// randomKeys holds 12 keys. With more keys, etcd's sort is not stable, and the order of entries
 // that compare equal would be arbitrary.
+var randomKeys = []string{"\x00", "\x00\x00", "a", "a\x00", "a\x00\xff", "a\x01", "a\xff", "ab", "b", "c", "\xff", "\xff\xff"}
+
 func (g *callGenerator) key() []byte {
 	if g.unusual() && g.oneIn(4) {
 		return nil
 	}
-	return []byte(pick(g, "\x00", "\x00\x00", "a", "a\x00", "a\x00\xff", "a\x01", "a\xff", "ab", "b", "c", "\xff", "\xff\xff"))
+	if len(g.preferred) > 0 && !g.oneIn(5) {
+		return []byte(pick(g, g.preferred...))
+	}
+	return []byte(pick(g, randomKeys...))
 }
 
 func (g *callGenerator) end() []byte { return pick(g, nil, nil, []byte{0}, g.key(), []byte("z")) }

@@ -54,6 +54,9 @@ type upgrade struct {
 	nativeStore    counterStore
 	etcdCounters   *ledger
 	nativeCounters *ledger
+	// inspect, if not nil, runs under load whenever roll has chosen a master. Its argument is the number of nodes that
+	// have been restarted.
+	inspect func(restarted int)
 }
 
 func startUpgrade(t *testing.T) *upgrade {
@@ -79,6 +82,7 @@ func (u *upgrade) roll(t *testing.T, name string, period time.Duration) {
 	t.Helper()
 	etcdLoad := u.etcdCounters.start(t, u.etcdStores...)
 	nativeLoad := u.nativeCounters.start(t, u.nativeStore)
+	restarted := 0
 	serveWithMaster := func(master int) {
 		u.moveMaster(t, master)
 		u.waitHealthy(t)
@@ -86,6 +90,9 @@ func (u *upgrade) roll(t *testing.T, name string, period time.Duration) {
 		nativeLoad.waitProgress(t, steadyUpdates)
 		require.Equal(t, master, leaderOf(t, u), "the master changed without a fault")
 		u.requireReadRule(t)
+		if u.inspect != nil {
+			u.inspect(restarted)
+		}
 	}
 	const last = clusterSize - 1
 	serveWithMaster(last)
@@ -95,6 +102,7 @@ func (u *upgrade) roll(t *testing.T, name string, period time.Duration) {
 		require.NoError(t, u.nodes.Stop(u.name(i)))
 		u.nodes.Use(u.name(i), harness.Binary(t))
 		require.NoError(t, u.Start(t.Context(), i))
+		restarted++
 		if i == last {
 			u.waitCurrentVersion(t)
 		} else {

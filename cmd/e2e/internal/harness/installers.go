@@ -29,6 +29,21 @@ func Pip(t testing.TB, packages ...string) (binDir string) {
 	return filepath.Join(Install(t, Installation{Installer: "python3", Packages: packages, Run: run}), "bin")
 }
 
+// Npm installs packages from the npm registry without running their scripts (see [Install]), and returns their
+// directory node_modules. Each package has the form NAME@VERSION.
+func Npm(t testing.TB, packages ...string) (modulesDir string) {
+	t.Helper()
+	for _, name := range packages {
+		require.Regexp(t, `.@[0-9]`, name, "the version of a package must be pinned")
+	}
+	run := func(dir string) error {
+		args := []string{"install", "--no-audit", "--no-fund", "--ignore-scripts", "--prefix", dir}
+		_, err := Output("", "npm", append(args, packages...)...)
+		return err
+	}
+	return filepath.Join(Install(t, Installation{Installer: "npm", Packages: packages, Run: run}), "node_modules")
+}
+
 // mavenProject is a project file with one dependency.
 const mavenProject = `<project>
   <modelVersion>4.0.0</modelVersion>
