@@ -69,7 +69,6 @@ var etcdFlagsSteps = [][2]string{
 	{"copy the file from the machine on which arakoon tls created it", "correct the path in the flag"},
 	{"connect with a client certificate and run arakoon user add NAME, with the name in that certificate",
 		"run arakoon user add NAME, with a client certificate of that name over https, or else with --token-file"},
-	{", and set tls_service_validate_peer = false", ""},
 
 	// Commands that need a configuration file
 	{"set backup_destination in the configuration file of every node, and restart the nodes one by one",

@@ -167,7 +167,7 @@ func TestCompletePassword_AppliesOnlyToThePasswordThatWasVerified(t *testing.T) 
 	old := fakeBcrypt("a")
 	imported := likeEtcd(t, command.AuthCall{Op: command.UserAdd, User: "alice", Bcrypt: old})
 	require.Equal(t, old, imported.IncompleteHash("alice"))
-	complete := command.AuthCall{Op: command.CompletePassword, User: "alice", Bcrypt: old, Hash: CompleteHash("secret", old)}
+	complete := command.AuthCall{Op: command.CompletePassword, User: "alice", Bcrypt: old, Hash: CompleteHash("secret", [command.SaltBytes]byte{1})}
 	login := Login{User: "alice", Key: command.PasswordHash(complete.Hash).Derive(bcryptKey("secret"))}
 	require.False(t, imported.Accepts(login))
 

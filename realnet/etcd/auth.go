@@ -81,7 +81,7 @@ func (s *Server) completePassword(ctx context.Context, r *pb.AuthenticateRequest
 			return true // another login came first, and the caller's own check follows
 		}
 		if bcrypt.CompareHashAndPassword([]byte(hash), []byte(r.Password)) == nil {
-			call.Hash = auth.CompleteHash(r.Password, hash)
+			call.Hash = completeHash(r.Password)
 		}
 		return call.Hash != nil
 	})
@@ -96,6 +96,10 @@ func (s *Server) completePassword(ctx context.Context, r *pb.AuthenticateRequest
 		return nil, readError(err) // the login may be repeated
 	}
 	return s.currentPolicy(ctx)
+}
+
+func completeHash(password string) []byte {
+	return auth.CompleteHash(password, [command.SaltBytes]byte([]byte(rand.Text())))
 }
 
 func (s *Server) logFailedLogin(c *caller, policy *auth.Policy, name string) {

@@ -131,6 +131,9 @@ func (c *caller) checkCredentials(policy *auth.Policy, method string) error {
 	case c.conn.unidentified:
 		return rpctypes.ErrGRPCUserEmpty
 	case c.user != c.conn.user && !policy.Open() && needsRole(method):
+		if !policy.HasUser(c.conn.user) && !tlslistener.Describe(c.conn.Conn).IgnoredByEtcd {
+			return rpctypes.ErrGRPCPermissionDenied // a JSON call, whose user may yet be added natively
+		}
 		return rpctypes.ErrGRPCUserEmpty // the certificate is ignored, and a client that has a password then logs in
 	case c.conn.user != command.Anonymous || policy.Open() || policy.HasUser(command.Anonymous) || needsNoUser(method):
 		return nil

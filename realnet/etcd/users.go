@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"errors"
@@ -97,7 +98,8 @@ func (s *Server) RoleGrantPermission(
 	ctx context.Context, r *pb.AuthRoleGrantPermissionRequest,
 ) (*pb.AuthRoleGrantPermissionResponse, error) {
 	if r.Perm == nil {
-		return nil, rpctypes.ErrGRPCPermissionNotGiven
+		_, err := s.policyForAdmin(ctx)
+		return nil, cmp.Or(err, rpctypes.ErrGRPCPermissionNotGiven)
 	}
 	permission := command.Permission{Key: string(r.Perm.Key), End: string(r.Perm.RangeEnd)}
 	if _, known := authpb.Permission_Type_name[int32(r.Perm.PermType)]; known {
@@ -211,7 +213,7 @@ func (c *caller) addHashes(ctx context.Context, call *command.AuthCall, password
 		var hash []byte
 		if hash, failure = bcrypt.GenerateFromPassword([]byte(password), bcrypt.DefaultCost); failure == nil {
 			call.Bcrypt = string(hash)
-			call.Hash = auth.CompleteHash(password, call.Bcrypt)
+			call.Hash = completeHash(password)
 		}
 		return true
 	})

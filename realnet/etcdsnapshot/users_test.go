@@ -73,7 +73,7 @@ func TestImport_GivesExactlyTheAccessThatEtcdGives(t *testing.T) {
 		{Access: command.ReadAccess, Key: "x", End: "\x00"},
 	}, permissions)
 	require.False(t, s.Policy.HasUser(command.Anonymous))
-	require.False(t, s.Policy.HasPredefinedRole(command.EtcdAnonymous))
+	require.Empty(t, s.Policy.Users(command.EtcdAnonymous)[0].Grants)
 	_, err = auth.Decode(s.Policy.Encode())
 	require.NoError(t, err)
 }
@@ -105,8 +105,8 @@ func TestImport_RefusesAndNamesWhatAPolicyCannotHold(t *testing.T) {
 		`user "etcd:anonymous" .* reserved`:     {etcdUser(command.EtcdAnonymous, "")},
 		`user "zoë" .* not a valid user name`:   {etcdUser("zoë", "")},
 		`user "slow" .* set the password again`: {etcdUser("slow", "$2a$17$"+strings.Repeat("s", 53))},
-		`user "user1\d+" .* at most 57344`:      crowd,
-		`role "wide" .* at most 57344`:          wide(auth.MaxBytes),
+		`user "user1\d+" .* at most 55296`:      crowd,
+		`role "wide" .* at most 55296`:          wide(auth.MaxBytes),
 		`role "wide" has \d+ bytes`:             wide(maxAuthEntryBytes),
 	} {
 		_, err := readUsers(t, 0, entries...)
