@@ -64,10 +64,10 @@ func (x *exchange) exceedsEtcd() bool {
 	case x.ours.err != "":
 		return refusesAccess(x.theirs.err) && x.ourRevision() > d.generator.revision
 	case t != nil:
-		return !x.etcdPermits(withoutLeases(withoutEmptyRanges(t)))
+		return !x.etcdPermits(withoutEmptyRanges(t))
 	}
 	switch x.call.(type) {
-	case *pb.LeaseKeepAliveRequest, *pb.LeaseLeasesRequest: // these calls neither return nor change a key
+	case *pb.LeaseLeasesRequest: // this call neither returns nor changes a key
 		return false
 	default:
 		return refusesAccess(x.theirs.err)
@@ -110,12 +110,6 @@ func namesKeys(t *pb.TxnRequest) bool {
 	return slices.ContainsFunc(operationsOf(txnOf(t)), func(op *pb.RequestOp) bool {
 		return op.GetRequestTxn() == nil || len(op.GetRequestTxn().Compare) > 0
 	})
-}
-
-func withoutLeases(t *pb.TxnRequest) *pb.TxnRequest {
-	t = proto.CloneOf(t)
-	eachMessage(t, func(p *pb.PutRequest) { p.Lease = 0 })
-	return t
 }
 
 func isEmptyRange(r interface {
@@ -167,30 +161,14 @@ func (d *differential) keysOfLeases(caller *tokenPair, call any) map[int64][][]b
 	return keys
 }
 
-// leaseRules reports whether the documented rules of each store let the caller use the leases of the call.
-func (x *exchange) leaseRules() (ours, theirs bool) {
-	r := x.test.rightsOf(x.caller.user)
-	_, revokes := x.call.(*pb.LeaseRevokeRequest)
-	ours, theirs = true, true
+// usesForeignEmptyLease reports whether the call uses a lease that has no keys and belongs to another user.
+func (x *exchange) usesForeignEmptyLease() bool {
 	for id, keys := range x.leaseKeys {
-		writable := 0
-		for _, key := range keys {
-			if r.allow(authpb.Permission_WRITE, string(key), "") {
-				writable++
-			}
-		}
-		all := writable == len(keys)
-		theirs = theirs && all
-		switch owner := x.test.owners[id]; {
-		case owner == "" || owner == x.caller.user:
-			ours = ours && (all || writable > 0 && !revokes)
-		case len(keys) == 0:
-			ours = ours && r.isRoot()
-		default:
-			ours = ours && all
+		if owner := x.test.owners[id]; len(keys) == 0 && owner != "" && owner != x.caller.user {
+			return true
 		}
 	}
-	return ours, theirs
+	return false
 }
 
 func (x *exchange) onlyOursDenies() bool { return x.ours.err == denied && x.theirs.err != denied }
@@ -292,16 +270,11 @@ func accessDifferences() []difference {
 			erase:   eraseRoleless,
 		},
 		{
-			topic:   "Update by a user who may write no key",
-			example: as(readOnlyUser, &pb.LeaseGrantRequest{ID: 2, TTL: 100_000}),
-			erase:   eraseNonWriter,
-		},
-		{
 			topic:   "Use of a lease",
 			example: as(readWriteUser, &pb.LeaseKeepAliveRequest{ID: 1}),
 			erase: func(x *exchange) bool {
-				ours, theirs := x.leaseRules()
-				return x.repeatAsAdminIf(x.onlyOursDenies() && !ours && theirs || x.onlyEtcdDenies() && ours && !theirs)
+				return x.repeatAsAdminIf(x.onlyOursDenies() && x.usesForeignEmptyLease() &&
+					!x.test.rightsOf(x.caller.user).isRoot())
 			},
 		},
 		{
@@ -403,17 +376,6 @@ func eraseRoleless(x *exchange) bool {
 		return x.eraseAllIf(true)
 	default:
 		return x.repeatAsAdminIf(true)
-	}
-}
-
-func eraseNonWriter(x *exchange) bool {
-	switch x.call.(type) {
-	case *pb.LeaseGrantRequest, *pb.LeaseRevokeRequest: // etcd also denies every other update of such a user
-		r := x.test.rightsOf(x.caller.user)
-		writes := func(p *authpb.Permission) bool { return p.PermType != authpb.Permission_READ }
-		return x.repeatAsAdminIf(x.onlyOursDenies() && !r.isRoot() && !slices.ContainsFunc(r.permissions, writes))
-	default:
-		return false
 	}
 }
 
