@@ -192,6 +192,7 @@ func TestCompletePassword_AppliesOnlyToThePasswordThatWasVerified(t *testing.T) 
 	}
 }
 
+// Limit: Permissions of etcd's roles
 func TestAuthCall_TheNumberOfPermissionsIsBounded(t *testing.T) {
 	p := likeEtcd(t, addRole("r"))
 	const permissions = 1024

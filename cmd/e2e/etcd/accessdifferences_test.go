@@ -270,8 +270,11 @@ func accessDifferences() []difference {
 			erase:   eraseRoleless,
 		},
 		{
-			topic:   "Use of a lease",
-			example: as(readWriteUser, &pb.LeaseKeepAliveRequest{ID: 1}),
+			topic: "Use of a lease",
+			example: func(d *differential) {
+				as(rootName, &pb.LeaseGrantRequest{ID: 2, TTL: 100_000})(d)
+				as(readWriteUser, &pb.LeaseKeepAliveRequest{ID: 2})(d)
+			},
 			erase: func(x *exchange) bool {
 				return x.repeatAsAdminIf(x.onlyOursDenies() && x.usesForeignEmptyLease() &&
 					!x.test.rightsOf(x.caller.user).isRoot())
