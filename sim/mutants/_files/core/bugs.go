@@ -212,7 +212,7 @@ var (
 	BugWriteOnlyReads        = bug("write-only-reads", "seed 260000000000001", "mvcc-responses", "a permission to write also allows reading")
 	BugAnyUserDisables       = bug("any-user-disables", "seed 260000000000002", "linearizable", "a user who is not an admin can turn access control off")
 	BugOwnerRevokesAnyKey    = bug("owner-revokes-any-key", "seed 260000000000006", "mvcc-responses", "a user of etcd can revoke or use its lease although it may not write all of the keys")
-	BugEtcdUserSetsToken     = bug("etcd-user-sets-token", "seed 260000000000002", "linearizable", "a user that was added through etcd's API can set its own token or password")
+	BugEtcdUserSetsToken     = bug("etcd-user-sets-token", "seed 260000000000031", "linearizable", "a user that was added through etcd's API can set its own token or password")
 	BugRevokedKeyRenewed     = bug("revoked-key-renewed", "seed 260000000000004", "linearizable", "a revoked key is accepted again in a certificate that was issued after the revocation")
 
 	// The MVCC store and its etcd-style leases.
