@@ -111,6 +111,7 @@ work too. The [etcd guide](../guides/etcd.md#differences-from-etcd) lists the di
 | [Patroni 4.1.5](../guides/patroni.md) with PostgreSQL 15 | JSON, TLS, password | Bootstrap, replication and failover work. Killing the master does not demote the primary. Patroni moves from etcd to Arakoon and back. | TestPatroniFailsOverOnlyWhenPrimaryDies, TestPatroniMovesFromEtcdToArakoonAndBack |
 | etcd3gw 2.8.0 (Python, OpenStack) | JSON, plaintext | Its 23 own tests pass, as they do against etcd. | TestEtcd3gwSuitePasses |
 | python-etcd3 0.12.0 with grpcio 1.86.1 | gRPC, TLS, password | Puts and lease refreshes need no second login while the token is in use. | TestTokenOfPythonEtcd3LastsWhileInUse |
+| etcd3 1.0.2 (npm) | gRPC, TLS, password | Its 17 own tests that need users pass, as they do against etcd. Later packages do not include the tests. | TestNpmEtcd3TestsWithUsersPass |
 | jetcd 0.8.6 (Java) | gRPC, plaintext or TLS with a password | Locks and elections work, and exclude a Go client. | TestJetcdAndGoClientExcludeEachOther |
 | etcd-client (Rust), through its Python binding etcd-client-py 0.5.1 | gRPC, plaintext, password | Login and locks work, and the locks exclude a Go client. | TestRustClientLogsInAndLocks |
 | etcdctl 3.7.3 and etcd's Go client | gRPC, plaintext | Recorded sessions and etcd's e2e and common test suites, except for the [known differences](../../cmd/e2e/etcd/known.txt). | TestEtcdctlOutputMatchesTranscripts, TestEtcdSuitesPass |
