@@ -22,7 +22,7 @@ type StateMachine interface {
 	// always returns the same object.
 	LeaderTasks() LeaderTasks
 	// TotalWork returns a running total of the work that Apply has done (see UpdateWork). It grows while
-	// an update is being applied, and is safe for concurrent use.
+	// an update is being applied, by at least the size of the data that is written. It is safe for concurrent use.
 	TotalWork() int64
 	// Close closes the state machine's files. It must not be called while any background job is
 	// running.
@@ -107,4 +107,10 @@ type View interface {
 	// zero, in which case the view must not be used.
 	Retain() bool
 	Release()
+	// MeasureData returns the size in bytes of up to the given number of keys and their values, without any history.
+	// It starts at the position from, which is nil for the first call and may come from an older view. next is nil
+	// if no keys remain.
+	MeasureData(from []byte, keys int) (bytes int64, next []byte, err error)
+	// AddsData reports whether an update may increase the size that MeasureData adds up. It may read from the disk.
+	AddsData(update []byte) bool
 }

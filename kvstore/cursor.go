@@ -95,6 +95,15 @@ func (c *cursor) value() tree.Value {
 	return v
 }
 
+// valueLen returns the length of the current entry's value, without copying that value.
+func (c *cursor) valueLen() int {
+	if c.current == c.memtableCount {
+		return c.tree.c.ValueLen()
+	}
+	v := c.value()
+	return v.Len()
+}
+
 // seek starts an ascending scan at the first key that is greater than or equal to key.
 func (c *cursor) seek(key string) {
 	c.descending = false

@@ -119,6 +119,7 @@
 //	rangesums.go                    sums over key ranges
 //	view.go, query.go               immutable views, and the queries on them
 //	cursor.go                       the merging iterator
+//	size.go                         the size of the live data
 //	emptyranges.go                  a cache of key ranges without live keys
 //	users.go                        authorization of reads and writes
 //

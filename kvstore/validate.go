@@ -33,26 +33,34 @@ func (s *Store) Functions() []string { return s.functionNames }
 // Grows implements core.UpdateChecker. It returns false for a malformed update, which Validate rejects.
 func (s *Store) Grows(update []byte) bool {
 	u, err := command.Decode(update)
-	return err == nil && grows(u)
+	return err == nil && grows(u, nil)
 }
 
 // grows reports whether an update may add data to the store. Changes to users do not count, because
 // their size is bounded and a full disk must not prevent revoking a role or a token.
-func grows(u command.Update) bool {
+//
+// If live is not nil, only the growth of the live data in that view counts. Overwriting a value needs disk space
+// even if the new value is not longer.
+func grows(u command.Update, live *View) bool {
 	switch u := u.(type) {
-	case command.Set, command.Confirm, command.UserFunction:
+	case command.UserFunction:
 		return true
+	case command.Set:
+		return live.lengthens(u.Key, u.Value)
+	case command.Confirm:
+		return live.lengthens(u.Key, u.Value)
 	case command.TestAndSet:
-		return u.Wanted.Some
+		return u.Wanted.Some && live.lengthens(u.Key, u.Wanted.Bytes)
 	case command.Replace:
-		return u.Wanted.Some
+		return u.Wanted.Some && live.lengthens(u.Key, u.Wanted.Bytes)
 	case command.Sequence:
-		return slices.ContainsFunc(u.Updates, grows)
+		return slices.ContainsFunc(u.Updates, func(step command.Update) bool { return grows(step, live) })
 	case command.UpdateAs:
-		return grows(u.Update)
+		return grows(u.Update, live)
 	case command.MVCCUpdate:
 		request, err := mvcc.Decode(u.Request)
-		return err == nil && mvcc.Grows(request)
+		return err == nil && mvcc.Grows(request) &&
+			(live == nil || live.mvcc == nil || mvcc.Lengthens(live.MVCC(), request))
 	default:
 		return false
 	}

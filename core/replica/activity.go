@@ -73,6 +73,7 @@ func (r *Replica) listActivities() []activity {
 		&r.incidents,
 		&r.marker,
 		&r.syncer,
+		&r.sizeLimiter, // precedes applier, because it can create a view only between two apply jobs
 		&r.applier,
 		&r.salvager,
 		&r.logReader, // precedes feeder, which would otherwise use all of the maxFeedReads

@@ -3,6 +3,7 @@ package replica
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
 )
@@ -57,6 +58,10 @@ var (
 	// operator had not turned compaction off.
 	ErrHistoryKept = fmt.Errorf("%w. The history of the etcd key space takes up space, and automatic compaction is off",
 		ErrDiskFull)
+	// ErrSizeLimit is returned by Validate if the live data exceeds Config.MaxDataBytes and the update may add to it.
+	//
+	// The command-line client matches this text in server responses, so it must not change.
+	ErrSizeLimit = errors.New("the data exceeds its size limit: only updates that add no data are accepted")
 	// ErrReadOnly is returned if Config.ReadOnly is set. The request was not executed.
 	ErrReadOnly = errors.New("this node is read-only")
 	// ErrOldVersion is returned if the cluster's protocol version is lower than
@@ -83,7 +88,10 @@ type Response struct {
 	// Instance is the instance in which the update was applied. For a read, it is the last
 	// applied instance that the view includes.
 	Instance core.Instance
-	Err      error
+	// Working estimates how long this node took to apply the update. It is 0 for an update whose work is explained
+	// by its size (see core.UpdateWork).
+	Working time.Duration
+	Err     error
 }
 
 // Progress reports that a long-running request has completed Step out of Steps steps.
@@ -130,7 +138,7 @@ const (
 	JobMaintenance                // maintains the log's files or checks free disk space
 	JobExport                     // reads a snapshot chunk for a peer
 	JobImport                     // builds or installs a new store file, such as a snapshot
-	JobScrub                      // verifies part of the log or the store
+	JobScrub                      // verifies part of the log or the store, or measures the data
 	JobArchive                    // checks the backup destination or writes a log segment to it
 	JobBackup                     // writes, verifies or deletes part of a backup in the destination
 	jobKinds

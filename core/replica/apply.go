@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/admission"
@@ -63,6 +64,16 @@ type appliedInstance struct {
 	ballot   core.Ballot
 	results  []Result
 	work     []core.UpdateWork
+	// jobTime and jobWork are the duration and the work of the whole job that has applied the instance.
+	jobTime time.Duration
+	jobWork int64
+}
+
+// response returns the Response to the update at the given position. The job's duration is divided among its
+// updates in proportion to their work, because the state machine has no clock.
+func (e *appliedInstance) response(index int) Response {
+	share := float64(workOf(e.work, index)) / float64(max(e.jobWork, 1))
+	return Response{Result: e.results[index], Instance: e.instance, Working: time.Duration(share * float64(e.jobTime))}
 }
 
 // releaseResults releases the results that have not been delivered to a client.
@@ -83,6 +94,9 @@ type applyJob struct {
 	makeView bool
 	done     []appliedInstance
 	err      error
+
+	startedAt core.Time
+	work      int64 // increase of the state machine's TotalWork
 }
 
 // start starts a job that applies the next chosen instances. If they are no longer in the log
@@ -121,7 +135,7 @@ func (a *applier) finishRead(now core.Time, read *tlog.ReadJob) {
 }
 
 func (a *applier) startApplyJob(now core.Time, entries []core.Entry) {
-	j := &applyJob{sm: a.r.sm, entries: entries, wanted: make([]bool, len(entries)),
+	j := &applyJob{sm: a.r.sm, startedAt: now, entries: entries, wanted: make([]bool, len(entries)),
 		runs: make([][]core.ForwardedRun, len(entries)), done: make([]appliedInstance, 0, len(entries)),
 		makeView: a.viewJobsLeft > 0 && a.r.readable() && !a.r.Replaying()}
 	for k := range entries {
@@ -151,10 +165,11 @@ func (j *applyJob) run() {
 			return
 		}
 		j.done = append(j.done, appliedInstance{instance: e.Instance, ballot: e.Ballot, results: results, work: slices.Clone(j.sm.Work())})
+		j.work = j.sm.TotalWork() - workBefore
 		if j.sm.Full() {
 			break // the remaining entries must wait for a checkpoint to free memory
 		}
-		if j.sm.TotalWork()-workBefore > applyWork {
+		if j.work > applyWork {
 			break
 		}
 	}
@@ -192,6 +207,8 @@ func (a *applier) finishApply(now core.Time, j *applyJob) {
 	a.r.step(now, core.Applied{Through: a.applied})
 	a.r.noteApplied(now)
 	for k := range j.done {
+		j.done[k].jobTime = now.Sub(j.startedAt)
+		j.done[k].jobWork = j.work
 		a.r.forwarder.respondToApplied(&j.done[k], j.runs[k])
 		a.r.proposer.respondToApplied(now, &j.done[k])
 		j.done[k].releaseResults()

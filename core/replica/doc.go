@@ -121,6 +121,7 @@
 //	checkpoint.go      writing checkpoints and compacting the store file
 //	maintenance.go     compressing and removing old log segments
 //	space.go           handling low disk space
+//	sizelimit.go       the limit on the size of the live data
 //	discard.go         starting again from a snapshot when the disk is too full to catch up
 //	feed.go            sending log entries to lagging peers
 //	loghold.go         keeping the entries that are not archived yet, on all nodes

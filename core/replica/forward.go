@@ -475,7 +475,7 @@ func (f *forwarder) respondToApplied(e *appliedInstance, runs []core.ForwardedRu
 				f.finishSent(sequence, Response{Err: ErrOutcomeUnknown})
 			default:
 				f.waiting.Measured(f.find(sequence).ticket, workOf(e.work, run.Index+k))
-				f.finishSent(sequence, Response{Result: e.results[run.Index+k], Instance: e.instance})
+				f.finishSent(sequence, e.response(run.Index+k))
 				e.results[run.Index+k] = nil
 			}
 		}

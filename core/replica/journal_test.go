@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -260,6 +261,22 @@ type page struct {
 	updates []string
 	count   int
 }
+
+// MeasureData counts the bytes of the updates. A position is the index of an update.
+func (p *page) MeasureData(from []byte, keys int) (bytes int64, next []byte, err error) {
+	first, _ := strconv.Atoi(string(from))
+	end := min(first+keys, len(p.updates))
+	for _, u := range p.updates[min(first, end):end] {
+		bytes += int64(len(u))
+	}
+	if end < len(p.updates) {
+		next = []byte(strconv.Itoa(end))
+	}
+	return bytes, next, nil
+}
+
+// AddsData treats an update that starts with "=" as an overwrite.
+func (p *page) AddsData(update []byte) bool { return update[0] != '=' }
 
 func (p *page) Retain() bool {
 	if p.count == 0 {

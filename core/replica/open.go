@@ -54,7 +54,10 @@ type Config struct {
 	// ScrubPeriod is the time in which the log and the store are verified once. Zero disables the
 	// scrub.
 	ScrubPeriod time.Duration
-	Limits      Limits
+	// MaxDataBytes is the size of the live data above which Validate refuses updates that add data. Zero disables
+	// the limit. It may differ between nodes.
+	MaxDataBytes int64
+	Limits       Limits
 	// Archiver takes continuous backups, and is nil if there is no destination. Each call to Open
 	// needs a new one. Close closes it.
 	Archiver core.Archiver

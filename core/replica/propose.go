@@ -30,9 +30,15 @@ type Request struct {
 	receivedAt core.Time // set only for a forwarded update
 }
 
-// Validate checks an update. It is safe for concurrent use and should not be called on the
-// goroutine that owns the Replica, because validating a large update could delay lease renewal.
-func (r *Replica) Validate(update []byte) error { return r.sm.Validate(update) }
+// Validate checks an update from a client of this node, and returns ErrSizeLimit or the error of the state machine.
+// It is safe for concurrent use and should not be called on the goroutine that owns the Replica, because validating a
+// large update could delay lease renewal.
+func (r *Replica) Validate(update []byte) error {
+	if err := r.sm.Validate(update); err != nil {
+		return err
+	}
+	return r.sizeLimiter.check(update)
+}
 
 // proposal is a proposed batch of updates whose clients are waiting for responses.
 type proposal struct {
@@ -404,7 +410,9 @@ func (p *proposer) respondToApplied(now core.Time, e *appliedInstance) {
 		return
 	}
 	for _, c := range prop.clients {
-		p.r.respond(Response{Tag: c.tag, Result: e.results[c.index], Instance: e.instance})
+		response := e.response(c.index)
+		response.Tag = c.tag
+		p.r.respond(response)
 		e.results[c.index] = nil
 	}
 }

@@ -158,6 +158,12 @@ func (r *Replica) publishView(v View, at core.Instance) {
 // more reads are likely to follow.
 const viewJobsPerRead = 256
 
+// wantView makes sure that a view is published, as if a read had arrived.
+func (a *applier) wantView() {
+	a.viewJobsLeft = viewJobsPerRead
+	a.ensureView()
+}
+
 // ensureView creates a view if readers need one and the last apply job did not create one.
 func (a *applier) ensureView() {
 	if a.r.reads.wanted.Load() {

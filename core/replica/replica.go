@@ -54,6 +54,7 @@ type Replica struct {
 	checkpointer checkpointer
 	maintenance  logMaintenance
 	space        spaceMonitor
+	sizeLimiter  sizeLimiter
 	discarder    discarder
 
 	// These handle catch-up and backups.

@@ -97,6 +97,7 @@ type Status struct {
 	// DiskLow is true if updates that grow the store are being rejected. DiskFull is true from the
 	// time a write fails because the disk is full until a log write succeeds or none is pending.
 	DiskLow, DiskFull bool
+	Size              SizeStatus
 	// KeptHistory is the size of the history if automatic compaction is off and the history is large
 	// enough to matter. Otherwise it is 0.
 	KeptHistory uint64

@@ -12,6 +12,9 @@ import (
 // automatically.
 const Compact = "run etcdctl compact with the revision that etcdctl endpoint status -w json shows"
 
+// ReduceData is the next step when the data exceeds its size limit.
+const ReduceData = "find the largest prefixes with arakoon top and delete keys, or raise max_data_bytes"
+
 // nextSteps holds the text that Explain appends to each error.
 var nextSteps = []struct {
 	err  error
@@ -19,6 +22,7 @@ var nextSteps = []struct {
 }{
 	{replica.ErrRejected, ". Next: check that all nodes have the same size limits"},
 	{replica.ErrHistoryKept, ". Next: " + Compact},
+	{replica.ErrSizeLimit, ". Next: " + ReduceData},
 	{replica.ErrOldVersion, ": upgrade all nodes (arakoon status shows which ones are outdated)"},
 	{replica.ErrNotArchived, ". Next: run arakoon status to see why archiving is behind, and collapse again when it " +
 		"has caught up"},

@@ -34,6 +34,7 @@
 //	limits.go       size limits
 //	function.go     the contract of user functions
 //	describe.go     human-readable descriptions
+//	span.go         the keys that a request names
 //	user.go         user names and roles (package auth has the rules)
 //	userchange.go   updates that change users
 //	authcall.go     the calls of etcd's Auth service

@@ -30,6 +30,19 @@ func Grows(request Request) (grows bool) {
 	return grows
 }
 
+// Lengthens reports whether request has a put, in any branch, that would create a key in r or make its value longer. A
+// key that cannot be read counts as missing.
+func Lengthens(r Reader, request Request) (lengthens bool) {
+	s := open(r, unbounded, 0)
+	walk(request, func(r Request) {
+		if put, isPut := r.(Put); isPut && !lengthens {
+			old := s.load(put.Key, currentPrefix+put.Key)
+			lengthens = old.Version == 0 || len(put.Value) > old.valueLen
+		}
+	})
+	return lengthens
+}
+
 // Footprint lists the permissions that a request requires, across all branches of a transaction.
 type Footprint struct {
 	Reads, Writes []Span

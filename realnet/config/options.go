@@ -57,6 +57,10 @@ type Settings struct {
 	EtcdTokenTTL time.Duration
 	HistoryAge   time.Duration // may be Off
 	HistoryBytes int64         // may be Off
+	MaxDataBytes int64         // not positive if there is no limit
+
+	SlowRequest   time.Duration // may be Off
+	CostlyRequest time.Duration // may be Off
 
 	// BackupDestination is the absolute directory or s3:// URL of the archive. It contains no
 	// credentials, and is empty if continuous backup is disabled.
@@ -212,6 +216,18 @@ func optionsOf(c *Settings, n *NodeSettings) []Option {
 				"history in steps of 64 MiB. `0` disables this limit. Unless `history_age` is `0` too, the master " +
 				"still compacts history when a voter is short of disk space. Applies only if the `revisions` feature " +
 				"is enabled."},
+		{Section: SectionGlobal, Key: "max_data_bytes", Type: TypeSize, Default: "0", Extension: true,
+			Range: Range{0, 1 << 50}, field: &c.MaxDataBytes,
+			Description: "[Limit](../operations/maintenance.md#limit-the-size-of-the-data) on the total size of the " +
+				"keys and their current values, in both key spaces. Above it, the node refuses updates that add " +
+				"data. `0` disables the limit."},
+		{Section: SectionGlobal, Key: "slow_request", Type: TypeDuration, Default: "300ms", Extension: true,
+			Range: between(0, tenYears), field: &c.SlowRequest,
+			Description: "A request that takes this long is [logged](../operations/monitoring.md#slow-requests). `0` " +
+				"disables these lines."},
+		{Section: SectionGlobal, Key: "costly_request", Type: TypeDuration, Default: "100ms", Extension: true,
+			Range: between(0, tenYears), field: &c.CostlyRequest,
+			Description: "Like `slow_request`, for the time in which the node works on a request."},
 		{Section: SectionGlobal, Key: "scrub_period", Type: TypeDuration, Default: "24h", Extension: true,
 			Range: between(0, tenYears), field: &c.ScrubPeriod,
 			Description: "Time in which each node reads its whole log and store from the disk to find and repair " +

@@ -66,6 +66,7 @@ func (c *caller) hash(ctx context.Context, compute func() bool) (correct bool, e
 	correct, err = c.account.CheckPassword(ctx, func() bool {
 		c.conn.hashing.Add(1)
 		defer c.conn.hashing.Add(-1)
+		defer func(began time.Time) { c.usage.Working += time.Since(began) }(time.Now())
 		return compute()
 	})
 	return correct, transport.AdmissionError(err)

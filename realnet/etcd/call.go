@@ -3,8 +3,10 @@ package etcd
 import (
 	"context"
 	"errors"
+	"strings"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
@@ -13,6 +15,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/h2"
 	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/transport"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
@@ -34,6 +37,11 @@ type caller struct {
 	// response pays for the result of the call's latest read or update, until it is sent. It is nil
 	// if that result needs no more than transport.FreeBytes.
 	response *guard.Claim
+
+	// usage describes the call for the counters of its client. It is recorded when the call ends.
+	usage guard.Request
+	// streams is true if the call may stay open indefinitely. Its messages are then recorded one by one.
+	streams bool
 }
 
 type callerKey struct{}
@@ -45,6 +53,7 @@ func callerOf(ctx context.Context) *caller { return ctx.Value(callerKey{}).(*cal
 // memory. The byte slices in m must not be modified afterwards.
 func (c *caller) send(ctx context.Context, m proto.Message, claim *guard.Claim) error {
 	length := proto.Size(m)
+	c.countMessage(m, 0, length)
 	if claim == nil && length > transport.FreeBytes {
 		claim = c.account.NewClaim(admission.Responses)
 		err := claim.Acquire(ctx, int64(length+h2.QueuedBytes))
@@ -65,7 +74,39 @@ func (c *caller) respond(ctx context.Context, m proto.Message) error {
 	}
 	claim := c.response
 	c.response = nil
-	return c.stream.SendResult(ctx, m, claim)
+	length := proto.Size(m)
+	c.countMessage(m, 0, length)
+	return c.stream.SendResult(ctx, m, length, claim)
+}
+
+// countMessage adds a request or a response of the given size to the load of the client. If c.streams is true, it is
+// safe for concurrent use.
+func (c *caller) countMessage(m any, received, sent int) {
+	if !c.streams {
+		c.usage.Received += received
+		c.usage.Sent += sent
+		return
+	}
+	message := guard.Request{Operation: c.usage.Operation, Received: received, Sent: sent}
+	if r, isWatch := m.(*pb.WatchRequest); isWatch {
+		message.Key = string(r.GetCreateRequest().GetKey())
+		message.End = string(r.GetCreateRequest().GetRangeEnd())
+	} else if r, isWatch := m.(*pb.WatchResponse); isWatch && len(r.Events) > 0 {
+		message.Key = string(r.Events[0].Kv.GetKey())
+	}
+	c.account.Record(time.Now(), &message)
+}
+
+// noteKeys records the keys of a request for the counters and the log. Of a transaction, it records a range if there
+// is one, because a range is more likely to be costly than a single key.
+func (c *caller) noteKeys(request mvcc.Request) {
+	footprint := mvcc.FootprintOf(request)
+	for _, span := range append(footprint.Writes, footprint.Reads...) {
+		if c.usage.End == "" && (c.usage.Key == "" || span.End != "") {
+			c.usage.Key = span.Key
+			c.usage.End = span.End
+		}
+	}
 }
 
 // releaseResponse releases the memory of a result that will not be sent.
@@ -92,7 +133,15 @@ func requiresMaster(ctx context.Context) bool {
 func (c *call) Serve(ctx context.Context, stream transport.Stream, desc grpc.StreamDesc) (err error) {
 	s := c.conn.server
 	m, began := s.meters.begin(c.method)
-	defer func() { m.end(ctx, began, err) }()
+	c.usage.Operation = c.method[strings.LastIndexByte(c.method, '.')+1:]
+	c.streams = desc.ClientStreams || c.kind != admission.ShortCall
+	defer func() {
+		took := m.end(ctx, began, err)
+		if !c.streams && c.method != pb.Maintenance_Snapshot_FullMethodName {
+			c.usage.Took = took
+		}
+		c.account.Record(began.Add(took), &c.usage)
+	}()
 	if ctx.Err() != nil {
 		return status.FromContextError(ctx.Err()).Err()
 	}
@@ -170,6 +219,9 @@ func (s *serverStream) Context() context.Context { return s.ctx }
 func (s *serverStream) RecvMsg(m any) error {
 	c := s.caller
 	err := c.stream.Receive(s.ctx, c.account, m.(proto.Message))
+	if err == nil {
+		c.countMessage(m, proto.Size(m.(proto.Message)), 0)
+	}
 	if err == nil && s.manyRequests && c.session != nil {
 		c.conn.server.cfg.Tokens.Use(c.user, c.tokenIssued) // an open stream continues even if its token has expired
 	}

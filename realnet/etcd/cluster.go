@@ -45,7 +45,11 @@ func (s *Server) Status(ctx context.Context, _ *pb.StatusRequest) (*pb.StatusRes
 		Leader:    st.Members.ListedIDOf(st.Master),
 		RaftIndex: uint64(st.Commit), RaftAppliedIndex: uint64(st.Applied), RaftTerm: st.Promised.Round, IsLearner: !st.Voter,
 		DbSize: max(store.Tree.FileBytes, int64(store.Bytes())), DbSizeInUse: int64(store.Bytes()), DowngradeInfo: &pb.DowngradeInfo{}}
-	response.DbSizeQuota = response.DbSize + int64(st.DiskFree)
+	response.DbSizeQuota = response.DbSize + st.Capacity()
+	if st.Size.Exceeded {
+		alarm := &pb.AlarmMember{MemberID: response.Header.MemberId, Alarm: pb.AlarmType_NOSPACE}
+		response.Errors = append(response.Errors, alarm.String())
+	}
 	if err != nil {
 		response.Errors = append(response.Errors, status.Convert(s.clientError(pb.Maintenance_Status_FullMethodName, err)).Message())
 	}

@@ -49,6 +49,7 @@ func (s *Server) newConn(nc net.Conn) *conn {
 	c.unidentified = s.cfg.NeedsIdentity && !identity.Verified
 
 	c.account = s.cfg.Gate.Open(c.user, nc.RemoteAddr(), c.hasRole)
+	c.account.RecordConnection()
 	c.pacer.SetCaller(c.user, c.hasRole)
 	c.ctx, c.end = context.WithCancel(s.ctx)
 	s.connections.Add(1)

@@ -72,6 +72,7 @@ var etcdErrors = []struct{ own, etcd error }{
 	{replica.ErrRejected, status.Error(codes.InvalidArgument, "arakoon: "+advice.Explain(replica.ErrRejected).Error())},
 	{replica.ErrBusy, rpctypes.ErrGRPCRequestTooManyRequests},
 	{replica.ErrDiskFull, rpctypes.ErrGRPCNoSpace},
+	{replica.ErrSizeLimit, rpctypes.ErrGRPCNoSpace},
 	{replica.ErrOldVersion, errOldVersion},
 	{replica.ErrOutcomeUnknown, errOutcomeUnknown},
 	{context.DeadlineExceeded, errOutcomeUnknown},

@@ -120,7 +120,7 @@ func (s *Server) serveHealth(w http.ResponseWriter, r *http.Request) {
 func (s *Server) whyUnhealthy(ctx context.Context, excludedAlarms []string, serializable bool) string {
 	st := s.node.Status()
 	switch {
-	case (st.DiskLow || st.DiskFull) && !slices.Contains(excludedAlarms, "NOSPACE"):
+	case (st.DiskLow || st.DiskFull || st.Size.Exceeded) && !slices.Contains(excludedAlarms, "NOSPACE"):
 		return "ALARM NOSPACE"
 	case s.checkIntact(ctx) != nil && !slices.Contains(excludedAlarms, "CORRUPT"):
 		return "ALARM CORRUPT"

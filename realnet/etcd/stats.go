@@ -69,12 +69,12 @@ func (all methodMeters) begin(method string) (*methodMeter, time.Time) {
 	return m, time.Now()
 }
 
-// end records the duration and status code of a finished call. If the client has cancelled the
+// end records the status code and the duration of a finished call. If the client has cancelled the
 // call, which is normal for watches, the context's error is recorded instead of err, so that the
 // call does not count as a server failure.
-func (m *methodMeter) end(ctx context.Context, began time.Time, err error) {
+func (m *methodMeter) end(ctx context.Context, began time.Time, err error) (took time.Duration) {
 	code := status.Code(err)
-	took := time.Since(began)
+	took = time.Since(began)
 	if err != nil && ctx.Err() != nil {
 		code = status.FromContextError(ctx.Err()).Code()
 	}
@@ -82,6 +82,7 @@ func (m *methodMeter) end(ctx context.Context, began time.Time, err error) {
 	defer m.mu.Unlock()
 	m.ended[min(code, codes.Unauthenticated)]++
 	m.durations.Observe(took)
+	return took
 }
 
 func (m *methodMeter) stats(method string) backend.MethodStats {

@@ -60,6 +60,7 @@ func (s *Server) queryUpTo(ctx context.Context, q mvcc.Request, serializable boo
 	if err := mvcc.Check(q); err != nil {
 		return mvcc.Result{}, err
 	}
+	callerOf(ctx).noteKeys(q)
 	err = s.read(ctx, serializable, func(view *kvstore.View, m meter) error {
 		if err := view.CheckMVCC(callerOf(ctx).user, q); err != nil {
 			return err
@@ -78,6 +79,7 @@ func (s *Server) read(ctx context.Context, serializable bool, attempt func(*kvst
 	c := callerOf(ctx)
 	c.releaseResponse()
 	claim, refused := c.account.Read(ctx, transport.FreeBytes, func(m *guard.Meter) {
+		m.Working = &c.usage.Working
 		var view *kvstore.View
 		view, err = s.view(ctx, serializable)
 		if err != nil {
@@ -188,6 +190,7 @@ func (s *Server) update(ctx context.Context, request mvcc.Request) (mvcc.Result,
 	if err := mvcc.Check(request); err != nil {
 		return mvcc.Result{}, err
 	}
+	callerOf(ctx).noteKeys(request)
 	if err := s.awaitKeySpace(ctx); err != nil {
 		return mvcc.Result{}, err
 	}
@@ -229,6 +232,7 @@ func (s *Server) propose(ctx context.Context, proposal replica.Request) (result 
 	proposal.Err = s.node.Validate(proposal.Update)
 	proposal.Demand.Client = c.account.Client()
 	proposal.Demand.Conn = c.account.ID()
+	costly := proposal.Demand.Work > admission.CostlyWork
 	var forwarded *replica.Forwarded // accessed only on the event loop
 	a, err := s.callReplica(ctx, func(r *replica.Replica, _ core.Time, tag any) {
 		if deadline, some := ctx.Deadline(); some {
@@ -241,7 +245,11 @@ func (s *Server) propose(ctx context.Context, proposal replica.Request) (result 
 	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 		// If the event loop is too busy for this call, the update still times out by itself.
 		_ = s.node.CallReplica(func(r *replica.Replica, _ core.Time, _ any) { r.Cancel(forwarded) }, nil)
+		if costly {
+			a.Working = time.Since(c.began) // the update is probably what its client was waiting for
+		}
 	}
+	c.usage.Working += a.Working
 	if err != nil {
 		s.failedUpdates.Add(1)
 		return nil, err

@@ -4,6 +4,7 @@
 //	new connection --> Slots.Acquire ------> Slot: busy or idle --> Release, or eviction
 //	input -----------> Pacer --------------> a turn, if the caller has no role
 //	request ---------> Gate, Account, Claim -> memory and a turn (see package admission)
+//	response --------> Account.Record -----> counters for its client, and a log line if it was slow
 //	bad input -------> Warnings.Warn ------> at most one log line per cause per minute
 //	admin request ---> Audit.Record -------> one log line
 //
@@ -13,6 +14,7 @@
 //	slots.go                           the connections that a port accepts
 //	gate.go                            the admission controller, with its lock and its clock
 //	meter.go                           charging the work and the memory of one read
+//	usage.go                           the load of each client, and the log of slow requests
 //	pacer.go                           pacing the input of callers without a role
 //	login.go                           password checks
 //	warnings.go, audit.go              rate-limited warnings, and the audit log

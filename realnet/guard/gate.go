@@ -20,8 +20,14 @@ import (
 // that the ports need. All client ports of a node share one Gate. It is safe for concurrent use, as
 // are its accounts and claims.
 type Gate struct {
-	warnings *Warnings
-	start    time.Time
+	// A request is logged if it takes at least SlowAfter, or if the node works on it for at least CostlyAfter. A value
+	// that is not positive disables that condition. Both must be set before the first call of Open.
+	SlowAfter, CostlyAfter time.Duration
+
+	slowRequests *Warnings
+	usage        usageTable
+	warnings     *Warnings
+	start        time.Time
 
 	mu         sync.Mutex
 	controller *admission.Controller
@@ -47,7 +53,11 @@ const stallCheckInterval = time.Second
 
 // NewGate returns a Gate with the given limits. It logs stalled transfers and refusals for size.
 func NewGate(limits admission.Limits, log *slog.Logger) *Gate {
-	return &Gate{warnings: NewWarnings(log), start: time.Now(), controller: admission.New(limits)}
+	g := &Gate{warnings: NewWarnings(log), slowRequests: NewWarnings(log), start: time.Now(),
+		controller: admission.New(limits)}
+	g.slowRequests.interval = slowRequestInterval
+	g.usage = usageTable{start: g.start, clients: map[ClientID]*usage{}}
+	return g
 }
 
 func (g *Gate) now() core.Time { return core.Time(time.Since(g.start)) }
@@ -126,6 +136,9 @@ type Account struct {
 	closed  bool // guarded by gate.mu
 	// lastMedium is the size of the latest result of medium size that Read has returned.
 	lastMedium atomic.Int64
+
+	id    ClientID
+	usage atomic.Pointer[usage] // nil until the first request is recorded
 }
 
 // Open returns the account of a new connection. Its client is the user, or the remote host if user
@@ -142,7 +155,8 @@ func (g *Gate) Open(user string, remote net.Addr, hasRole func() bool) *Account 
 	defer g.mu.Unlock()
 	conn := g.controller.Open(client)
 	conn.Known = user != command.Anonymous || g.controller.Knows(address)
-	return &Account{gate: g, remote: remote.String(), hasRole: hasRole, conn: conn}
+	return &Account{gate: g, remote: remote.String(), hasRole: hasRole, conn: conn,
+		id: ClientID{User: printable(user), Address: address}}
 }
 
 // Knows reports whether a node, or a user with a role, has authenticated from a host on any port.

@@ -4,16 +4,21 @@ import (
 	"context"
 	"errors"
 	"runtime"
+	"time"
 
+	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/admission"
 )
 
 // Meter charges the work and the memory of one read to its client. See Account.Read. It is not safe
 // for concurrent use.
 type Meter struct {
-	ctx     context.Context
-	account *Account
-	err     error // non-nil if the attempt must stop
+	// Working, if the attempt sets it, is increased by the time for which a scan holds a processor.
+	Working   *time.Duration
+	turnBegan core.Time // time at which the latest wait for a processor ended
+	ctx       context.Context
+	account   *Account
+	err       error // non-nil if the attempt must stop
 
 	free     int64  // bytes that need no claim
 	bytes    int64  // size of the result so far
@@ -124,7 +129,19 @@ func (m *Meter) acquireProcessor() error {
 		class = admission.Large
 	}
 	m.processor = m.account.newClaim(admission.Processors, class)
-	return m.processor.Acquire(m.ctx, 1)
+	return m.beginTurn(m.processor.Acquire(m.ctx, 1))
+}
+
+// beginTurn returns err, which is the result of waiting for a processor.
+func (m *Meter) beginTurn(err error) error {
+	m.turnBegan = m.account.gate.now()
+	return err
+}
+
+func (m *Meter) endTurn() {
+	if m.Working != nil {
+		*m.Working += m.account.gate.now().Sub(m.turnBegan)
+	}
 }
 
 // Hold records that the result is about to grow by n bytes, or has shrunk if n is negative. It
@@ -220,12 +237,13 @@ func (m *Meter) yield() error {
 	if err := m.ctx.Err(); err != nil {
 		return err
 	}
-	runtime.Gosched()
 	g := m.account.gate
+	m.endTurn()
+	runtime.Gosched()
 	g.mu.Lock()
 	m.chargeLocked()
 	g.controller.Yield(g.now(), &m.processor.state)
-	return m.processor.unlockAndWait(m.ctx)
+	return m.beginTurn(m.processor.unlockAndWait(m.ctx))
 }
 
 func (m *Meter) chargeLocked() {
@@ -241,6 +259,7 @@ func (m *Meter) endScan() {
 	g.mu.Lock()
 	defer g.unlock()
 	if m.processor != nil {
+		m.endTurn()
 		m.chargeLocked()
 		g.controller.Release(&m.processor.state)
 	}

@@ -20,8 +20,9 @@ type Cause string
 // Warnings is a rate-limited logger that logs each cause at most once per minute. Each line
 // includes the number of occurrences since the previous line. It is safe for concurrent use.
 type Warnings struct {
-	log *slog.Logger
-	now func() time.Time
+	log      *slog.Logger
+	now      func() time.Time
+	interval time.Duration // minimum time between two lines with the same cause
 
 	mu     sync.Mutex
 	causes map[Cause]*occurrences
@@ -35,7 +36,7 @@ type occurrences struct {
 
 // NewWarnings returns a Warnings that writes to log.
 func NewWarnings(log *slog.Logger) *Warnings {
-	return &Warnings{log: log, now: time.Now, causes: make(map[Cause]*occurrences)}
+	return &Warnings{log: log, now: time.Now, interval: warnEvery, causes: make(map[Cause]*occurrences)}
 }
 
 // Warn logs c with the given alternating keys and values, unless c was logged within the last
@@ -68,7 +69,7 @@ func (w *Warnings) due(c Cause) int {
 		w.causes[c] = r
 	}
 	r.times++
-	if known && now.Sub(r.loggedAt) < warnEvery {
+	if known && now.Sub(r.loggedAt) < w.interval {
 		return 0
 	}
 	times := r.times

@@ -275,6 +275,14 @@ func (p *protection) peerDialer() certs.Dialer {
 	return d
 }
 
+// adminDialer returns the dialer for connections to the admin ports of other nodes.
+func (p *protection) adminDialer() certs.Dialer {
+	if p.cfg.EtcdFlags {
+		return p.clientDialer() // the client URLs serve the admin requests
+	}
+	return p.peerDialer()
+}
+
 // clientDialer returns the dialer for connections to the client ports of other nodes.
 func (p *protection) clientDialer() certs.Dialer {
 	t := &p.cfg.TLS

@@ -205,7 +205,8 @@ func (s *Server) openReplica() (*replica.Replica, error) {
 		Retention:        tlog.Retention{Bytes: max(s.cfg.RetentionBytes, 0), Entries: s.cfg.RetentionEntries},
 		Limits:           replica.Limits{Bytes: queuedBytes(&s.cfg.Limits), Log: s.cfg.Limits.Scale(replica.MaxUnwrittenBytes)},
 		CheckpointPeriod: s.cfg.CheckpointPeriod, ScrubPeriod: max(s.cfg.ScrubPeriod, 0),
-		ReadOnly: s.cfg.ReadOnly, Rand: env.Rand, Trace: env.trace(), Archiver: archiver,
+		MaxDataBytes: max(s.cfg.MaxDataBytes, 0),
+		ReadOnly:     s.cfg.ReadOnly, Rand: env.Rand, Trace: env.trace(), Archiver: archiver,
 		RecentReopens: s.cfg.recentReopens,
 	}, s.logDisk, env.stateMachine(s.store), env.Clock())
 	if err != nil {
@@ -231,6 +232,8 @@ func (s *Server) start(ls *listeners) {
 	s.protection.setMembers(s.replica.Members())
 	s.slots = guard.NewSlots("client", s.cfg.Limits.Connections, s.cfg.logOf(LogClients))
 	s.gate = guard.NewGate(s.cfg.Limits.Gate(), s.cfg.logOf(LogClients))
+	s.gate.SlowAfter = s.cfg.SlowRequest
+	s.gate.CostlyAfter = s.cfg.CostlyRequest
 	ls.pace(s.gate)
 	s.protection.wrap(ls, s.slots, s.gate, s.Policy)
 	if s.cfg.events == nil {
@@ -283,7 +286,7 @@ func (s *Server) startServices(ls *listeners) {
 		ClusterID: c.ClusterID, Name: c.Name, Settings: c.Settings, NodeSettings: c.NodeSettings,
 		Release: c.Release, Nodes: c.Nodes, LiveWithin: 3 * host.IdleInterval, Limits: c.Limits,
 		Log: c.logOf(LogServer), Audit: audit, Events: c.events, Tokens: c.tokens,
-		Dialer: s.protection.clientDialer(), Gate: s.gate, ClientSlots: s.slots,
+		Dialer: s.protection.clientDialer(), AdminDialer: s.protection.adminDialer(), Gate: s.gate, ClientSlots: s.slots,
 		Rules: s.protection.adminRules(), TLSPorts: s.protection.ports, EtcdStats: s.etcdStats(ls.etcd),
 	}, s, s.peers, s.native)
 	s.native.Start()

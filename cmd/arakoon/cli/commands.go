@@ -39,6 +39,7 @@ func addCommands(a *term.App, root *cobra.Command) {
 	)
 	addGroup(root, "Diagnose and maintain",
 		clustercmd.StatusCommand(a),
+		clustercmd.TopCommand(a),
 		clustercmd.MemberCommand(a),
 		withSubcommands(clustercmd.NodeCommand(a), offlinecmd.InspectCommand(a), backupcmd.NodeBackupCommand(a)),
 		withSubcommands(clustercmd.ClusterCommand(a), offlinecmd.CheckDatacentreCommand(a),

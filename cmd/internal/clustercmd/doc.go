@@ -7,6 +7,7 @@
 //	status_lines.go   the lines above and below the table
 //	nodestatus.go     status NODE
 //	readiness.go      the readiness checks of status NODE
+//	top_cmd.go        top
 //	ping_cmd.go       the former command ping
 //	master_cmd.go     cluster master
 //	member_cmd.go     member

@@ -52,7 +52,8 @@ var groups = []group{
 		"The option etcd_auth_token_ttl. Of the settings for JWT, only ttl is used, because Arakoon has its own tokens."},
 	{mapped, "auto-compaction-mode=periodic auto-compaction-retention=0",
 		"The option history_age. In revision mode, only the size of the history is limited."},
-	{mapped, "quota-backend-bytes", "The option history_bytes, 2 GiB by default. Live keys are not limited."},
+	{mapped, "quota-backend-bytes", "The options history_bytes and max_data_bytes. By default, only the history is limited, to 2 GiB."},
+	{mapped, "warning-apply-duration=0 warning-unary-request-duration=0", "The options costly_request and slow_request."},
 	{mapped, "election-timeout", "The option lease_period_ms."},
 	{mapped, "max-learners=1", "Limits the learners that MemberAdd creates through this node."},
 	{mapped, "max-txn-ops max-request-bytes", "The options etcd_max_txn_ops and etcd_max_request_bytes."},
@@ -74,8 +75,7 @@ var groups = []group{
 		"These switches select code of etcd."},
 	{ignored, `grpc-keepalive-interval grpc-keepalive-min-time grpc-keepalive-timeout max-concurrent-streams
 		socket-reuse-address=false socket-reuse-port=false`, "Arakoon chooses the settings of its connections."},
-	{ignored, `logger log-format enable-log-rotation=false log-rotation-config-json warning-apply-duration
-		warning-unary-request-duration`, "The log is always JSON. SIGHUP reopens its files."},
+	{ignored, `logger log-format enable-log-rotation=false log-rotation-config-json`, "The log is always JSON. SIGHUP reopens its files."},
 	{ignored, `metrics enable-pprof=false enable-distributed-tracing=false distributed-tracing-address
 		distributed-tracing-instance-id distributed-tracing-sampling-rate distributed-tracing-service-name`,
 		"The node serves all metrics, and no profiles or traces."},

@@ -48,6 +48,7 @@ func (s *settings) walDir() string {
 func (s *settings) translate(m machine) (*config.Config, error) {
 	s.reportUnmapped()
 	lease := s.number("election-timeout", config.RangeOf("lease_period_ms"))
+	quota := s.quota()
 	cfg := &config.Config{
 		File:      "FILE", // a placeholder, which advice.ForEtcdFlags replaces
 		ClusterID: cmp.Or(m.clusterID, s.get("initial-cluster-token")),
@@ -59,9 +60,12 @@ func (s *settings) translate(m machine) (*config.Config, error) {
 				MaxTxnOps:       int(s.number("max-txn-ops", config.RangeOf("etcd_max_txn_ops"))),
 				MaxRequestBytes: int(s.number("max-request-bytes", config.RangeOf("etcd_max_request_bytes"))),
 			},
-			EtcdTokenTTL: s.tokenTTL(),
-			HistoryAge:   s.historyAge(),
-			HistoryBytes: s.historyBytes(),
+			EtcdTokenTTL:  s.tokenTTL(),
+			HistoryAge:    s.historyAge(),
+			HistoryBytes:  cmp.Or(quota, defaultQuota),
+			MaxDataBytes:  quota,
+			SlowRequest:   s.duration("warning-unary-request-duration", "", time.Nanosecond, 24*time.Hour),
+			CostlyRequest: s.duration("warning-apply-duration", "", time.Nanosecond, 24*time.Hour),
 		},
 		Nodes: []config.Node{s.localNode()},
 	}
@@ -123,10 +127,11 @@ func (s *settings) historyAge() time.Duration {
 	return config.Off
 }
 
-func (s *settings) historyBytes() int64 {
+// quota returns the value of --quota-backend-bytes, which is 0 by default, or config.Off.
+func (s *settings) quota() int64 {
 	const quota = "quota-backend-bytes"
 	if n, _ := strconv.Atoi(s.get(quota)); n < 0 { // number reports a malformed value
 		return config.Off
 	}
-	return cmp.Or(s.number(quota, config.RangeOf("history_bytes")), defaultQuota)
+	return s.number(quota, config.RangeOf("history_bytes"))
 }

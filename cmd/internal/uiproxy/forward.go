@@ -19,7 +19,7 @@ import (
 // another node may stand in for a node that does not respond. That is not allowed for the formats
 // in which the proxy cannot point out the substitution.
 var pages = map[string]bool{
-	"": true, "internals": true, "keys": true, "key": true,
+	"": true, "internals": true, "keys": true, "key": true, "top": true,
 	"statusz": false, "metrics": false, "readyz": false, "livez": false,
 }
 

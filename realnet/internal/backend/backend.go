@@ -131,7 +131,7 @@ type Admin interface {
 // Alarms holds the conditions of one member that etcd reports as alarms.
 type Alarms struct {
 	Member  string
-	NoSpace bool // the disk is too full for updates
+	NoSpace bool // the disk is too full for updates, or the data exceeds its size limit
 	Corrupt bool // a file is damaged, or the state differs from that of other members
 }
 

@@ -112,16 +112,26 @@ func (s *Server) authorizeRead(r *http.Request) (user string, err error) {
 	return user, err
 }
 
+// authorizeReader returns an error unless the caller is a node or may read all keys. A node needs no role, because
+// its certificate already gives access to the whole log.
+func (s *Server) authorizeReader(r *http.Request) error {
+	if tlslistener.Describe(connectionOf(r).Conn).Identity.Node {
+		return nil
+	}
+	if s.backend.PolicyPending() {
+		return errors.New(native.MsgReplaying)
+	}
+	user, err := s.authorizeRead(r)
+	if err != nil {
+		return err
+	}
+	return s.backend.Policy().Require(user, command.Grant{Role: command.RoleRead})
+}
+
 // maySeeDigests reports whether the caller is a node or may read all keys. Digests are restricted
 // because they are not keyed hashes: an attacker could use the difference between two digests to
 // test guesses of a value that was written between them.
-func (s *Server) maySeeDigests(r *http.Request) bool {
-	if tlslistener.Describe(connectionOf(r).Conn).Identity.Node {
-		return true
-	}
-	user, err := s.authorizeRead(r)
-	return err == nil && !s.backend.PolicyPending() && s.backend.Policy().Require(user, command.Grant{Role: command.RoleRead}) == nil
-}
+func (s *Server) maySeeDigests(r *http.Request) bool { return s.authorizeReader(r) == nil }
 
 // maySeeDetails reports whether the caller is a node or has a role, or the cluster has no users. Other
 // callers get the same description of loads and backups as in a health report.

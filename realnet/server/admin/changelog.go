@@ -57,6 +57,13 @@ func LogChanges(log *slog.Logger, was, is *replica.Status) {
 		log.Warn("the disk has free space again: updates are accepted", "node", is.Name, "free_mib", is.DiskFree>>20)
 	}
 	switch {
+	case is.Size.Exceeded && !was.Size.Exceeded:
+		log.Warn("the data exceeds its size limit: updates that add data are refused", "node", is.Name,
+			"bytes", is.Size.Bytes, "limit", is.Size.Limit, "next", advice.ReduceData)
+	case was.Size.Exceeded && !is.Size.Exceeded:
+		log.Info("the size limit no longer refuses updates", "node", is.Name)
+	}
+	switch {
 	case is.Serving && !was.Serving:
 		log.Info("this node is master and serves requests", "node", is.Name, "ballot", is.Ballot.String(), "commit", is.Commit)
 	case native.AwaitsReelection(is):

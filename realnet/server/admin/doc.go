@@ -3,7 +3,7 @@
 // of the node's status.
 //
 //	Backend: Status, Vitals --+
-//	peer.Transport -----------+--> Server --> GET /, /internals, /keys, /key, /watch,
+//	peer.Transport -----------+--> Server --> GET /, /internals, /keys, /key, /watch, /top, /clients, /sizes,
 //	native.Server ------------+                   /statusz, /livez, /readyz, /metrics
 //	Controller <------------------ Server <-- POST /handover, /locality, /members, /acknowledge, /backup,
 //	                                               /bootstrap, /serve-alone
@@ -35,5 +35,6 @@
 //	incidents.go, loads.go                unacknowledged incidents, and unfinished bulk loads
 //	report.go, survey.go                  reporting this node's health, and querying that of other nodes
 //	index.go, cards.go, keys.go, html.go  the HTML pages, whose templates are in the directory pages
+//	top.go                                the busiest clients and the largest prefixes
 //	changelog.go, events.go               logging changes of the status, and keeping them for the status page
 package admin

@@ -34,7 +34,7 @@ var (
 	ePending       = etcdMetric(asGauge, "etcd_server_proposals_pending", "Number of updates from this node's etcd clients that are waiting for their result.")
 	eFailed        = etcdMetric(asCounter, "etcd_server_proposals_failed_total", "Number of updates from this node's etcd clients that were not admitted to the log, or whose outcome is unknown.")
 
-	eQuota   = etcdMetric(asGauge, "etcd_server_quota_backend_bytes", "Size of the store file plus the free disk space.")
+	eQuota   = etcdMetric(asGauge, "etcd_server_quota_backend_bytes", "Size of the store file plus the space that remains on the disk and below max_data_bytes.")
 	eDBSize  = etcdMetric(asGauge, "etcd_mvcc_db_total_size_in_bytes", "Size of the store file.")
 	eDBInUse = etcdMetric(asGauge, "etcd_mvcc_db_total_size_in_use_in_bytes", "Total size of the pages in use in the store file.")
 	eFsync   = etcdMetric(asHistogram, "etcd_disk_wal_fsync_duration_seconds", "Time taken to append to the log and fsync it.")
@@ -105,7 +105,7 @@ func (c scrape) etcdStorage(st *replica.Status, vitals *Vitals) {
 	c.value(eDBSize, float64(file.FileBytes))
 	c.value(eDBInUse, float64(file.FileBytes)-float64(file.FreePages*tree.PageSize))
 	if st.DiskFree > 0 || st.DiskLow { // otherwise the free space is unknown
-		c.value(eQuota, float64(file.FileBytes)+float64(st.DiskFree))
+		c.value(eQuota, float64(file.FileBytes)+float64(st.Capacity()))
 	}
 	now := time.Now()
 	syncs, _ := vitals.JobTimes[replica.JobSync].Read(now)

@@ -33,6 +33,8 @@ var templateFuncs = template.FuncMap{
 	"eta":       func(seconds float64) string { return diagnosis.Duration(time.Duration(seconds) * time.Second) },
 	"bytes":     diagnosis.Bytes,
 	"size":      func(n int64) string { return diagnosis.Bytes(uint64(n)) },
+	"rate":      func(bytes float64) string { return diagnosis.Bytes(uint64(bytes)) },
+	"percent":   func(share float64) string { return fmt.Sprintf("%.1f%%", 100*share) },
 	"printable": keylist.Printable,
 	"escape":    keylist.Escape,
 }

@@ -66,7 +66,7 @@ func (s *Server) browse(serve func(http.ResponseWriter, *http.Request, *keysData
 		user, err := s.authorizeRead(r)
 		d := &keysData{Name: s.cfg.Name, ClusterID: s.cfg.ClusterID, HasUsers: !policy.Open(), user: user, Space: keylist.Space(r.URL.Query().Get("space"))}
 		switch {
-		case errors.Is(err, site.ErrCrossSite):
+		case errors.Is(err, site.ErrCrossSite), err != nil && r.URL.Path == "/sizes": // that response is not a page
 			deny(w, err)
 		case err != nil:
 			explainToken(w, d, err)

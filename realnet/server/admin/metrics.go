@@ -132,6 +132,8 @@ var (
 	mDiverged   = counter("diverged", "Number of times that this node's state was found to differ from that of the other nodes.")
 	mSnapshots  = counter("snapshots_installed", "Number of snapshots received from other nodes and installed.")
 	mChunks     = counter("snapshot_chunks_sent", "Number of snapshot chunks sent to other nodes.")
+	mDataBytes  = gauge("data_bytes", "Size of the keys and their current values. Measured only if max_data_bytes is set.")
+	mMaxData    = gauge("max_data_bytes", "The option max_data_bytes, if it is set.")
 	mAlarm      = gauge("alarms", "1 while the named alarm is active.", "name")
 	mIncidents  = gauge("incidents", "Number of incidents that no operator has acknowledged, by kind.", "kind")
 	mConflicts  = gauge("conflicting_peers",
@@ -295,6 +297,11 @@ func (m *collector) files(c scrape, st *replica.Status, vitals *Vitals) {
 	c.value(mConflicts, float64(len(st.ConflictingPeers)))
 	c.flag(mAlarm, st.DiskLow, "disk_low")
 	c.flag(mAlarm, st.DiskFull, "disk_full")
+	c.flag(mAlarm, st.Size.Exceeded, "size_limit")
+	if st.Size.Limit > 0 {
+		c.value(mDataBytes, float64(st.Size.Bytes))
+		c.value(mMaxData, float64(st.Size.Limit))
+	}
 	c.scrub(st)
 	c.flag(mAlarm, st.Verdict != core.VerdictNone, "diverged")
 	c.flag(mAlarm, len(st.Log.Damage) > 0 || st.MaintenanceError != "", "log")

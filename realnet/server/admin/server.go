@@ -37,6 +37,7 @@ type Config struct {
 	Nodes       peer.Nodes
 	LiveWithin  time.Duration // /livez fails if the event loop stalls for longer than this
 	Dialer      certs.Dialer  // used to connect to the client ports of other nodes
+	AdminDialer certs.Dialer  // used to connect to their admin ports
 	Limits      guard.Limits  // resource limits, with defaults already filled in
 	Gate        *guard.Gate   // admits the reads of the key browser, and provides metrics
 	ClientSlots *guard.Slots  // connection slots of the client ports, used for metrics and readiness
@@ -129,6 +130,9 @@ func (s *Server) routes() *http.ServeMux {
 	mux.HandleFunc("GET /internals", s.page(s.internals))
 	mux.HandleFunc("GET /keys", s.page(s.browse(s.keys)))
 	mux.HandleFunc("GET /key", s.page(s.browse(s.key)))
+	mux.HandleFunc("GET /top", s.page(s.browse(s.top)))
+	mux.HandleFunc("GET /sizes", s.page(s.browse(s.sizes)))
+	mux.HandleFunc("GET /clients", s.page(s.serveClients))
 	mux.HandleFunc("GET /watch", s.page(s.watch))
 	mux.HandleFunc("GET /metrics", s.page(s.Metrics().ServeHTTP))
 	mux.HandleFunc("GET /statusz", s.page(s.statusz))

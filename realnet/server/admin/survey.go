@@ -77,7 +77,7 @@ func (s *Server) Alarms() []backend.Alarms {
 	return s.alarms.get(func() (all []backend.Alarms) {
 		for _, r := range s.survey(new(s.Membership())).Nodes {
 			if h := r.Health(); h != nil {
-				all = append(all, backend.Alarms{Member: r.Name, NoSpace: h.DiskLow, Corrupt: h.Diverged || h.Damaged})
+				all = append(all, backend.Alarms{Member: r.Name, NoSpace: h.DiskLow || h.SizeExceeded, Corrupt: h.Diverged || h.Damaged})
 			}
 		}
 		return all

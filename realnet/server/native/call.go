@@ -27,6 +27,7 @@ type Call struct {
 	op            wire.Op
 	valueBytes    int // length of the value, for the statistics
 	receivedAt    time.Time
+	key, end      string // see command.SpanOf
 	mayClose      bool   // the response may close the connection, so later requests must wait
 	position      uint64 // position of the update in session.pipeline
 
@@ -128,7 +129,7 @@ func (c *Call) failure(err error) command.Result {
 		return command.Failed(command.CodeMaxConnections, MsgBusy)
 	case errors.As(err, &refused):
 		return command.Failed(command.CodeBadInput, command.CallRefused(refused.Function, "node "+refused.Node+" does not have this function: restart that node with a binary that includes it"))
-	case errors.Is(err, replica.ErrDiskFull), errors.Is(err, replica.ErrOldVersion):
+	case errors.Is(err, replica.ErrDiskFull), errors.Is(err, replica.ErrSizeLimit), errors.Is(err, replica.ErrOldVersion):
 		// CodeBadInput keeps the connection open, because other updates may still succeed.
 		return command.Failed(command.CodeBadInput, err.Error())
 	case errors.Is(err, replica.ErrOutcomeUnknown):
@@ -194,6 +195,7 @@ func (s *session) settleLocked(c *Call, a replica.Response) {
 		s.backlog.add(c)
 		s.pipeline.Settle(c.position, c.pending() == nil && c.result().Code.Closes())
 		if s.dead {
+			s.recordUpdate(c, time.Now()) // a client may have given up because its own update was costly
 			c.drop()
 		}
 	case c.abandoned:

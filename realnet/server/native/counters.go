@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/metrics"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
@@ -165,32 +166,32 @@ func (t *counters) beginPeriod() {
 	t.sizes = [sizeKinds]series{}
 }
 
-func (t *counters) observe(kind int, took time.Duration) {
+func (t *counters) observe(kind int, now time.Time, took time.Duration) {
 	t.times[kind].observe(took.Seconds())
 	t.histograms[kind].Observe(took)
-	t.last = time.Now()
+	t.last = now
 }
 
 // update records a completed update, whether or not it succeeded. value is the length of the value
 // for a SET.
-func (t *counters) update(op wire.Op, value int, r command.Result, took time.Duration) {
+func (t *counters) update(op wire.Op, value int, r command.Result, now time.Time, took time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.count(op, r.Code)
 	switch op {
 	case wire.OpSet, wire.OpConfirm:
-		t.observe(timedSet, took)
+		t.observe(timedSet, now, took)
 		t.sizes[sizeSet].observe(float64(value))
 	case wire.OpDelete:
-		t.observe(timedDelete, took)
+		t.observe(timedDelete, now, took)
 	case wire.OpSequence, wire.OpSyncedSequence:
-		t.observe(timedSequence, took)
+		t.observe(timedSequence, now, took)
 	case wire.OpTestAndSet:
-		t.observe(timedTestAndSet, took)
+		t.observe(timedTestAndSet, now, took)
 	case wire.OpReplace:
-		t.observe(timedReplace, took)
+		t.observe(timedReplace, now, took)
 	case wire.OpDeletePrefix:
-		t.observe(timedDeletePrefix, took)
+		t.observe(timedDeletePrefix, now, took)
 		t.sizes[sizeDeletePrefix].observe(float64(r.Count))
 	default: // other updates are not timed
 	}
@@ -198,32 +199,56 @@ func (t *counters) update(op wire.Op, value int, r command.Result, took time.Dur
 
 // query records a completed read. A GET that fails, for example because the key is missing, is
 // counted but not timed.
-func (t *counters) query(op wire.Op, a *command.QueryResult, took time.Duration) {
+func (t *counters) query(op wire.Op, a *command.QueryResult, now time.Time, took time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.count(op, a.Code)
 	switch op {
 	case wire.OpGet:
 		if a.Code == command.CodeOK {
-			t.observe(timedGet, took)
+			t.observe(timedGet, now, took)
 			t.sizes[sizeGet].observe(float64(len(a.Value)))
 		}
 	case wire.OpMultiGet:
-		t.observe(timedMultiGet, took)
+		t.observe(timedMultiGet, now, took)
 	case wire.OpMultiGetOption:
-		t.observe(timedMultiGetOption, took)
+		t.observe(timedMultiGetOption, now, took)
 	case wire.OpRange:
-		t.observe(timedRange, took)
+		t.observe(timedRange, now, took)
 		t.sizes[sizeRange].observe(float64(len(a.Keys)))
 	case wire.OpRangeEntries:
-		t.observe(timedRangeEntries, took)
+		t.observe(timedRangeEntries, now, took)
 		t.sizes[sizeRangeEntries].observe(float64(len(a.Entries)))
 	case wire.OpRevRangeEntries:
-		t.observe(timedRevRangeEntries, took)
+		t.observe(timedRevRangeEntries, now, took)
 		t.sizes[sizeRevRangeEntries].observe(float64(len(a.Entries)))
 	case wire.OpPrefixKeys:
-		t.observe(timedPrefix, took)
+		t.observe(timedPrefix, now, took)
 		t.sizes[sizePrefix].observe(float64(len(a.Keys)))
 	default: // other reads are not timed
 	}
+}
+
+// countUpdate adds an update with the result r to the statistics of the session and to the load of its client.
+func (s *session) countUpdate(c *Call, r command.Result) {
+	now := time.Now()
+	s.counters.update(c.op, c.valueBytes, r, now, now.Sub(c.receivedAt))
+	s.recordUpdate(c, now)
+}
+
+func (s *session) recordUpdate(c *Call, now time.Time) {
+	s.account.Record(now, &guard.Request{Operation: c.op.String(), Key: c.key, End: c.end, Received: c.size,
+		Sent: c.responseBytes, Took: now.Sub(c.receivedAt), Working: c.response.Working})
+}
+
+// countRead is like countUpdate for one of a batch of reads that began at the time from. The caller sets the fields Sent
+// and Working of usage.
+func (s *session) countRead(r *wire.Request, a *command.QueryResult, usage *guard.Request, from time.Time, batch int) {
+	now := time.Now()
+	usage.Operation = r.Op.String()
+	usage.Key, usage.End = command.SpanOf(r.Query)
+	usage.Received = max(len(usage.Key), len(s.large.frame))
+	usage.Took = now.Sub(from)
+	s.counters.query(r.Op, a, now, usage.Took/time.Duration(batch))
+	s.account.Record(now, usage)
 }

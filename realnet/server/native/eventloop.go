@@ -8,6 +8,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/server/internal/epoll"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
@@ -133,7 +134,7 @@ func (l *eventLoop) handleRead(s *session, r *wire.Request) bool {
 	if !ok || a.Code != command.CodeOK && a.Code != command.CodeNotFound {
 		return false
 	}
-	s.counters.query(r.Op, &a, time.Since(from))
+	s.countRead(r, &a, &guard.Request{Sent: len(a.Value)}, from, 1)
 	s.replies = wire.AppendQueryResult(reserveOutput(s.replies, len(a.Value)+framingBytes), r.Op, a)
 	s.updateBias = max(s.updateBias-1, -maxBias)
 	return true

@@ -227,7 +227,7 @@ func (s *session) respondParkedLocked() bool {
 	for ; ok && !last && c.pending() == nil && len(buf)+c.responseBytes < fastResponseBytes; c, last, ok = s.pipeline.Peek() {
 		s.pipeline.Next()
 		r := c.result()
-		s.counters.update(c.op, c.valueBytes, r, time.Since(c.receivedAt))
+		s.countUpdate(c, r)
 		buf = wire.AppendResult(reserveOutput(buf, c.responseBytes), c.op, r)
 		s.queued--
 		s.queuedBytes -= c.size

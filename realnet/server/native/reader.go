@@ -26,6 +26,7 @@ func (s *session) readLoop() {
 		s.server.forget(s)
 	}()
 	if s.prologue() {
+		s.account.RecordConnection()
 		for s.consume() && (s.park() || s.fill()) {
 		}
 	}

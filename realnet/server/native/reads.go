@@ -67,9 +67,9 @@ func (s *session) serveReads() bool {
 		if !alive {
 			return false
 		}
-		s.reads[i].Query = nil // the query may be large, and the client may be slow to read
 		a := &e.result
-		s.counters.query(op, a, time.Since(from)/time.Duration(len(s.reads)))
+		s.countRead(&s.reads[i], a, &guard.Request{Sent: int(e.bytes), Working: e.working}, from, len(s.reads))
+		s.reads[i].Query = nil // the query may be large, and the client may be slow to read
 		if a.Code == command.CodeOK {
 			s.releaseLarge()
 			alive = s.respondToRead(op, a, int(e.bytes), claim, views.release)
@@ -108,6 +108,7 @@ type evaluation struct {
 
 	meter     *guard.Meter
 	work      int64
+	working   time.Duration   // see guard.Meter.Working
 	stopped   bool            // the meter has stopped the current attempt
 	departure *departureCheck // started when the read turns out to be long or has to wait
 }
@@ -134,6 +135,7 @@ func (e *evaluation) evaluate() (claim *guard.Claim, alive bool) {
 // attempt evaluates the read once. See guard.Account.Read.
 func (e *evaluation) attempt(m *guard.Meter) {
 	s := e.session
+	m.Working = &e.working
 	e.meter = m
 	e.bytes = 0
 	e.stopped = false

@@ -60,7 +60,7 @@ func (s *session) newCall(r *wire.Request) (c *Call, alive bool) {
 	}
 	if err != nil {
 		if codeOf(err) == command.CodeDenied {
-			s.counters.update(r.Op, 0, command.Result{Code: command.CodeDenied}, 0)
+			s.counters.update(r.Op, 0, command.Result{Code: command.CodeDenied}, time.Now(), 0)
 		}
 		return nil, s.failWith(err)
 	}
@@ -78,6 +78,7 @@ func (s *session) buildCall(r *wire.Request) *Call {
 	signed := s.signUpdate(r.Update)
 	c := &Call{Update: command.Encode(signed), needsVersion: command.NeedsVersion(signed), functions: command.Calls(signed), session: s, op: r.Op,
 		valueBytes: valueBytes(r.Update), receivedAt: time.Now(), mayClose: command.MayClose(r.Update)}
+	c.key, c.end = command.SpanOf(r.Update)
 	c.demand = kvstore.DemandOf(r.Update, nil)
 	c.demand.Client = s.account.Client()
 	c.demand.Conn = s.account.ID()

@@ -6,6 +6,7 @@ import (
 	"net"
 	"os"
 	"syscall"
+	"time"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/watch"
@@ -31,7 +32,13 @@ func (s *session) serveWatch(r *wire.Request) bool {
 	s.slot.SetBusy() // a watching connection is never idle
 	s.server.wg.Go(s.awaitEnd)
 	defer context.AfterFunc(s.server.draining, s.kill)() // the client resumes on another node
-	if err := w.run(s.sendMessage); codeOf(err) != command.CodeOK {
+	_, end := command.PrefixBounds(r.Prefix)
+	send := func(message []byte, claim *guard.Claim) error {
+		s.account.Record(time.Now(), &guard.Request{Operation: r.Op.String(), Key: r.Prefix, End: max(end.Key, "\x00"),
+			Sent: len(message)})
+		return s.sendMessage(message, claim)
+	}
+	if err := w.run(send); codeOf(err) != command.CodeOK {
 		s.failWatch(err)
 	}
 	s.kill() // there is no unread input, so closing does not discard the last response

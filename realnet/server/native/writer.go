@@ -83,7 +83,7 @@ func (s *session) writeResponses(buf []byte, batch []*Call) ([]byte, error) {
 		var err error
 		if c.pending() == nil {
 			r := c.result()
-			s.counters.update(c.op, c.valueBytes, r, time.Since(c.receivedAt))
+			s.countUpdate(c, r)
 			buf = wire.AppendResult(reserveOutput(buf, c.responseBytes), c.op, r)
 		}
 		if c.pending() != nil || len(buf) >= freeResponseBytes || i == len(batch)-1 {
@@ -130,7 +130,7 @@ func (s *session) writePending(c *Call) error {
 		s.backlog.pinning--
 	}
 	s.mu.Unlock()
-	s.counters.update(c.op, c.valueBytes, r, time.Since(c.receivedAt))
+	s.countUpdate(c, r)
 
 	began := time.Now()
 	buf := borrowBuffer(min(len(r.Option.Bytes)+framingBytes, streamBuffer))

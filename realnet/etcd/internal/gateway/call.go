@@ -115,13 +115,13 @@ func (call *httpCall) Finish() {
 }
 
 // Send implements transport.Stream.
-func (call *httpCall) Send(ctx context.Context, m proto.Message, _ int, claim *guard.Claim) error {
-	return call.SendResult(ctx, m, claim)
+func (call *httpCall) Send(ctx context.Context, m proto.Message, length int, claim *guard.Claim) error {
+	return call.SendResult(ctx, m, length, claim)
 }
 
 // SendResult implements transport.Stream. It needs the whole claim, because it keeps the message until
 // it has been written.
-func (call *httpCall) SendResult(ctx context.Context, m proto.Message, claim *guard.Claim) error {
+func (call *httpCall) SendResult(ctx context.Context, m proto.Message, _ int, claim *guard.Claim) error {
 	claim.BeginTransfer(call.conn.abort)
 	select {
 	case call.responses <- httpResponse{m, claim}:

@@ -281,8 +281,8 @@ func (st *stream) Send(ctx context.Context, m proto.Message, length int, claim *
 }
 
 // SendResult implements transport.Stream.
-func (st *stream) SendResult(ctx context.Context, m proto.Message, claim *guard.Claim) error {
-	e, err := encode(m, proto.Size(m))
+func (st *stream) SendResult(ctx context.Context, m proto.Message, length int, claim *guard.Claim) error {
+	e, err := encode(m, length)
 	if err != nil {
 		claim.Release()
 		return err

@@ -70,7 +70,7 @@ type Stream interface {
 	Send(ctx context.Context, m proto.Message, length int, claim *guard.Claim) error
 	// SendResult is like Send for a claim that has also paid for producing m. It releases the part of
 	// the claim that the queued response does not need.
-	SendResult(ctx context.Context, m proto.Message, claim *guard.Claim) error
+	SendResult(ctx context.Context, m proto.Message, length int, claim *guard.Claim) error
 	// Finish records that the handler has returned, and releases the memory of the last request.
 	Finish()
 }

@@ -49,6 +49,7 @@ type check func(c *Cluster) []Finding
 var checks = []check{
 	awaitedVoters, conflicts, otherClusters,
 	eachHealth(diverged), eachHealth(repairing), noMaster, awaitedDatacentres, eachHealth(diskLow),
+	eachHealth(sizeExceeded),
 	eachHealth(incidents), reported(Critical, fenced),
 	reported(Warning, refusedByTLS), eachHealth(hanging), idleStandby, unresponsiveNodes, withoutVotes,
 	unreachableNodes, detachedLearners, eachHealth(damaged),

@@ -81,6 +81,11 @@ func diskLow(name string, h *clusterinfo.Health) *Finding {
 	return when(h.DiskLow, Critical, "The disk of "+name+" is full: while it is master, it refuses updates that need space", freeSpace(h))
 }
 
+func sizeExceeded(name string, h *clusterinfo.Health) *Finding {
+	return when(h.SizeExceeded, Critical, "The data exceeds the size limit of "+name+", which refuses updates that add data",
+		advice.ReduceData)
+}
+
 // diskNearlyFull warns if less than 10% of a node's disk is free.
 func diskNearlyFull(name string, h *clusterinfo.Health) *Finding {
 	return when(!h.DiskLow && h.DiskFree > 0 && h.DiskFree < h.DiskSize/10, Warning,

@@ -2,8 +2,8 @@
 // prefix that ends with a slash. The work per page is bounded, and a user learns nothing about the
 // keys that it may not read, including the names of their folders.
 //
-// The file keylist.go reads the pages, space.go accesses the two key spaces, and printable.go
-// converts arbitrary bytes to displayable text.
+// The file keylist.go reads the pages, space.go accesses the two key spaces, sizes.go finds the largest
+// prefixes, and printable.go converts arbitrary bytes to displayable text.
 package keylist
 
 import (
