@@ -3,6 +3,7 @@ package replica
 import (
 	"math"
 	"sync/atomic"
+	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
 )
@@ -12,8 +13,10 @@ const (
 	measureStepKeys = 16 << 10
 	// measureRestFactor is the ratio between the pause after a measurement and its duration.
 	measureRestFactor = 4
-	// remeasureDivisor determines the fraction of the limit by which the reported size may be too low.
-	remeasureDivisor = 16
+	// refreshFactor is like measureRestFactor for a measurement that only refreshes the reported size. Its pause is at
+	// least minRefreshPause.
+	refreshFactor   = 100
+	minRefreshPause = 10 * time.Second
 )
 
 // sizeLimiter enforces Config.MaxDataBytes. The state machine does not track the size of its data, because a set
@@ -31,6 +34,7 @@ type sizeLimiter struct {
 	last       *measurement // the latest complete measurement, or nil if there is none for the current store
 	running    *measurement // nil between two measurements
 	restEnd    core.Time    // earliest start of the next measurement
+	refreshAt  core.Time    // like restEnd, while the data is certainly within the limit
 	generation uint64       // the Replica.storeGeneration to which last and running belong
 }
 
@@ -69,14 +73,17 @@ func (l *sizeLimiter) due(core.Time) core.Time {
 		l.busy() || l.r.scrub.busy() || l.r.applier.busy() {
 		return core.Never
 	}
-	if l.running == nil && l.last != nil {
-		limit := l.r.cfg.MaxDataBytes
-		harmless := max(min(limit-l.last.bytes, limit/remeasureDivisor), 0)
-		if l.r.sm.TotalWork()-l.last.work <= harmless {
-			return core.Never
-		}
+	if l.running != nil || l.last == nil {
+		return l.restEnd
 	}
-	return l.restEnd
+	switch written := l.r.sm.TotalWork() - l.last.work; {
+	case written == 0:
+		return core.Never
+	case l.last.bytes+written <= l.r.cfg.MaxDataBytes:
+		return max(l.restEnd, l.refreshAt)
+	default:
+		return l.restEnd
+	}
 }
 
 func (l *sizeLimiter) start(now core.Time) {
@@ -111,6 +118,7 @@ func (l *sizeLimiter) finishStep(now core.Time, m *measurement, err error) {
 		l.running = nil
 		l.last = m
 		l.restEnd = now.Add(measureRestFactor * now.Sub(m.startedAt))
+		l.refreshAt = now.Add(max(refreshFactor*now.Sub(m.startedAt), minRefreshPause))
 	}
 }
 

@@ -105,6 +105,14 @@ groups:
           summary: '{{ $labels.node }} of {{ $labels.cluster }} is out of disk space or inodes'
           description: 'While it is master, it refuses updates that need space. Next: run df -h and df -i on its machine. See "Full disk" in docs/operations/recovery.md.'
 
+      - alert: ArakoonSizeLimit
+        expr: arakoon_data_bytes / arakoon_max_data_bytes > 0.8
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The data on {{ $labels.node }} of {{ $labels.cluster }} has {{ $value | humanizePercentage }} of its size limit'
+          description: 'Above the limit, the node refuses updates that add data. Next: run arakoon top and delete keys, or raise max_data_bytes.'
+
       # The alarm is raised after three failed attempts in a row, and ends when the node needs no snapshot.
       - alert: ArakoonSnapshotFailing
         expr: arakoon_alarms{name="snapshot"} == 1

@@ -100,6 +100,9 @@ func (a *Account) RecordConnection() {
 }
 
 func (a *Account) logRequest(cause Cause, r *Request) {
+	if !a.hasRole() {
+		return // an unauthenticated client could otherwise fill the log by sending its requests slowly
+	}
 	a.gate.slowRequests.Warn(cause, "user", a.id.User, "remote", a.remote, "operation", r.Operation, "keys", r.keys(),
 		"request_bytes", r.Received, "response_bytes", r.Sent,
 		"waiting", max(r.Took-r.Working, 0).Round(time.Millisecond).String(),

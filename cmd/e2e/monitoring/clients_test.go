@@ -29,6 +29,11 @@ func storeLargeValue(t *testing.T, c *target) {
 	require.NoError(t, newClient(t, c.ClientConfig()).Set(c.ctx, largeKey, make([]byte, largeValueBytes)))
 }
 
+func approachSizeLimit(t *testing.T, c *target) {
+	storeLargeValue(t, c)
+	t.Cleanup(func() { assert.NoError(t, c.arakoon("delete", largeKey)) })
+}
+
 // sendRepeatedly sends a request on a new connection after every pause, and never reads a response.
 // The connections are closed when the test ends.
 func sendRepeatedly(t *testing.T, c *target, node string, pause time.Duration, request []byte) {

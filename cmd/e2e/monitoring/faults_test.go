@@ -43,6 +43,7 @@ var faults = []fault{
 	{"ArakoonDiskSlow", "file system frozen intermittently", diskCluster, slowDownDisk},
 	{"ArakoonDiskNearlyFull", "15 percent free", diskCluster, fillDisk(diskSize * 15 / 100)},
 	{"ArakoonDiskFull", "1 MiB free", diskCluster, fillDisk(1 << 20)},
+	{"ArakoonSizeLimit", "7 of 8 MiB", adminCluster, approachSizeLimit},
 	{"ArakoonFileLost", "store moved away", filesCluster, moveStore},
 	{"ArakoonSnapshotFailing", "temporary file blocked", filesCluster, blockSnapshot},
 	{"ArakoonFileDescriptors", "200 clients with a limit of 256", filesCluster, exhaustDescriptors},

@@ -71,6 +71,7 @@ var scenes = []scene{
 	{name: "hostile-key", path: "/key?key=" + url.QueryEscape(hostileKey), headline: `^$`},
 	{name: "long-key", path: "/key?key=" + longKey, headline: `^$`},
 	{name: "binary-key", path: "/key?key=binary/%00%ff", headline: `^$`},
+	{name: "top", path: "/top", headline: `^$`, images: map[window]string{wideLight: "status-top.png"}},
 	{name: "internals", path: "/internals", headline: `^$`},
 	{
 		name:     "disk-full",

@@ -59,6 +59,9 @@ func startTarget(ctx context.Context, t *testing.T, name string) *target {
 	if name == idleCluster {
 		opts.Nodes = 1
 	}
+	if name == adminCluster {
+		opts.Settings = append(opts.Settings, localcluster.Setting{Key: "max_data_bytes", Value: "8 MiB"})
+	}
 	if name == clientsCluster {
 		opts.Env = []string{clientsMemory}
 	}
