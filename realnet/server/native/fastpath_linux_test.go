@@ -178,8 +178,9 @@ func TestFastPath_AFullSocketKeepsTheOrderAndHoldsUpNobody(t *testing.T) {
 func TestFastPath_NotWhileTheWriterHasTheSocket(t *testing.T) {
 	c, s := newPort(newFakeBackend(t), false).connect()
 	large := strings.Repeat("v", 4<<20)
-	c.Send(nettest.Set("k", large), replace("k", ""))
-	c.Receive(wire.OpSet)
+	c.Send(nettest.Set("k", large))
+	c.Receive(wire.OpSet) // otherwise the writer could take both responses at once, and both would stay queued
+	c.Send(replace("k", ""))
 	_, err := c.Reader.Peek(1)
 	require.NoError(t, err)
 	for i := range 2 * slowPathReads {
