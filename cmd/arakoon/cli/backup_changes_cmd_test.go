@@ -133,7 +133,7 @@ func TestBackupChanges_FailsIfTheArchiveDoesNotCoverTheInterval(t *testing.T) {
 	out, _ := m.call(term.ExitOK, "backup changes user/ --from archive")
 	require.Contains(t, out, "Found no changes")
 	_, errw := m.call(term.ExitFailure,
-		"backup changes user/new --from archive --since 2026-03-01T13:00:00Z --until 2026-03-01T15:00:00Z")
+		"backup changes user/00 --from archive --since 2026-03-01T13:00:00Z --until 2026-03-01T15:00:00Z")
 	require.Contains(t, errw, "the changes up to instance 1 at 2026-03-01T14:00:01Z are unknown")
 	require.Contains(t, errw, "the changes after instance 3 at 2026-03-01T14:00:03Z are unknown")
 
@@ -146,7 +146,11 @@ func TestBackupChanges_FailsIfTheArchiveDoesNotCoverTheInterval(t *testing.T) {
 	require.Regexp(t, `Z +1 +3 +bob .*\n.*Z +2 +5 +anonymous +delete `, out)
 	require.Contains(t, m.exportCommand(term.ExitFailure, "backup changes user/new --from archive"), "--history 2 --to-instance 4")
 	require.Contains(t, errw, "(the logs were too short). The selected keys differ")
+	require.Contains(t, out, "Only the updates of history 2 can be undone")
 	m.call(term.ExitOK, "backup changes user/new --from archive --since 2026-03-01T14:00:05Z")
+	out, _ = m.call(term.ExitFailure, "backup changes user/00 --from archive")
+	require.NotContains(t, out, "backup undo")
+	require.Contains(t, out, "--history 1 --to-instance 2 --file undo.dump\n  arakoon load --prune undo.dump\n")
 
 	require.NoError(t, os.Remove(filepath.Join("archive", segment)))
 	require.NoError(t, os.WriteFile(filepath.Join("archive", segment), nil, 0o600))
@@ -203,6 +207,15 @@ func TestBackupChangesAndExport_RemoveTheirStoreIfTheOutputIsClosed(t *testing.T
 		require.NoError(t, w.Close())
 		require.Equal(t, term.ExitFailure, cmd.ProcessState.ExitCode())
 		m.requireNoTemporaryFiles()
+	}
+}
+
+func TestBackupExport_NeverReplacesAConfigurationALogOrABundle(t *testing.T) {
+	m := newMistakeArchive(t)
+	for _, content := range []string{"[global]\n", "ARKTLOG\n", "\x1f\x8b"} {
+		require.NoError(t, os.WriteFile("precious", []byte(content), 0o600))
+		m.call(term.ExitUsage, "backup export user/ --from archive --file precious")
+		require.Equal(t, content, readFile(t, "precious"))
 	}
 }
 

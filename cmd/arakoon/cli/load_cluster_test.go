@@ -210,6 +210,7 @@ func TestLoad_PrunesEtcdKeysButLeavesLeasesAlone(t *testing.T) {
 		oldEntry("p/attached", 7), oldEntry("p/lock", 7), oldEntry("p/same", 0), oldEntry("p/surplus", 0), oldEntry("p0", 0))
 	r.writeDump("p.tsv", `etcd keys with prefix "p/"`,
 		etcdLine("p/attached", "old"), etcdLine("p/deleted", "old"), `etcd key "p/expired" "" 2 2 1 8`, etcdLine("p/same", "old"))
+	require.Contains(t, r.exits(term.ExitUsage, "m10", "arakoon load --prune p.tsv"), `lacks them, for example "p/surplus"`)
 	out := r.ok("m10", "arakoon load --prune --yes -o json p.tsv")
 	require.Contains(t, out, `"deleted":1,"etcd_keys":3,"kept_leased":1,"overwritten":1,"skipped_leased":1,"stored":3`)
 	var got []string
@@ -221,7 +222,8 @@ func TestLoad_PrunesEtcdKeysButLeavesLeasesAlone(t *testing.T) {
 
 	// An operator can still revoke the lease.
 	require.Regexp(t, `bob\s+1`, r.ok("m10", "arakoon user leases"))
-	require.NotContains(t, r.ok("m10", "arakoon user leases bob --revoke > /dev/null && arakoon user leases"), "bob")
+	require.Contains(t, r.ok("m10", "arakoon user leases bob --revoke 2>&1"), "revoking 1 leases of bob, and deleting")
+	require.NotContains(t, r.ok("m10", "arakoon user leases"), "bob")
 	r.exits(term.ExitNotFound, "m10", "arakoon user leases bob --revoke")
 }
 

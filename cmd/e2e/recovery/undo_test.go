@@ -98,6 +98,68 @@ func TestMistakesAreFoundInTheArchiveAndUndoneInTheRunningCluster(t *testing.T) 
 	c.requireHealed()
 }
 
+// The test above covers the other operations that "backup changes" lists.
+func TestUndoRevertsEveryOperationOnOneKey(t *testing.T) {
+	t.Parallel()
+	c := startArchivingCluster(t)
+	wrong := []byte("wrong")
+	for operation, update := range map[string]func(ctx context.Context, cl *client.Client, key string) error{
+		"delete":  func(ctx context.Context, cl *client.Client, key string) error { return cl.Delete(ctx, key) },
+		"confirm": func(ctx context.Context, cl *client.Client, key string) error { return cl.Confirm(ctx, key, wrong) },
+		"replace": func(ctx context.Context, cl *client.Client, key string) error {
+			_, err := cl.Replace(ctx, key, client.Some(wrong))
+			return err
+		},
+		"test-and-set": func(ctx context.Context, cl *client.Client, key string) error {
+			_, err := cl.TestAndSet(ctx, key, client.Some([]byte("1")), client.None)
+			return err
+		},
+	} {
+		c.set(operation, "1")
+		c.Call(operation, func(ctx context.Context, cl *client.Client) error { return update(ctx, cl, operation) })
+		c.undo(`admin +`+operation+` `, operation)
+	}
+
+	c.put("k", "1")
+	c.CallEtcd("a put", func(ctx context.Context, cl harness.EtcdClient) error {
+		_, err := cl.Put(ctx, &pb.PutRequest{Key: []byte("k"), Value: wrong})
+		return err
+	})
+	c.undo(`admin +put +modified`, "k", "--etcd")
+	c.CallEtcd("a deletion", func(ctx context.Context, cl harness.EtcdClient) error {
+		_, err := cl.DeleteRange(ctx, &pb.DeleteRangeRequest{Key: []byte("k")})
+		return err
+	})
+	c.undo(`admin +delete `, "k", "--etcd")
+
+	for operation, ttl := range map[string]int64{"lease-revoke": 3600, "revoke-leases": 3600, "lease-expiry": 3} {
+		var id int64
+		c.CallEtcd("a put with a lease", func(ctx context.Context, cl harness.EtcdClient) error {
+			lease, err := cl.LeaseGrant(ctx, &pb.LeaseGrantRequest{TTL: ttl})
+			if err == nil {
+				id = lease.ID
+				_, err = cl.Put(ctx, &pb.PutRequest{Key: []byte(operation), Value: []byte("1"), Lease: id})
+			}
+			return err
+		})
+		switch operation {
+		case "lease-revoke":
+			c.CallEtcd("a revocation", func(ctx context.Context, cl harness.EtcdClient) error {
+				_, err := cl.LeaseRevoke(ctx, &pb.LeaseRevokeRequest{ID: id})
+				return err
+			})
+		case "revoke-leases":
+			c.MustRun("user", "leases", "admin", "--revoke")
+		}
+		mistake := c.findMistake(`(?:admin|\(master\)) +`+operation+` +deleted`, operation, "--etcd")
+		require.Contains(t, c.MustFail("backup", "undo", mistake, "--yes"), "add --detach")
+		require.Contains(t, c.MustRun("backup", "undo", mistake, "--yes", "--detach"), "Created 1,")
+		require.Contains(t, c.MustRun("backup", "undo", mistake, "--yes", "--detach"), "1 had their old value")
+		c.want.etcd[operation] = "1"
+		c.requireData()
+	}
+}
+
 // undo reverts the update that findMistake returns, and checks that the expected data is back.
 func (c *cluster) undo(pattern string, selection ...string) {
 	c.t.Helper()
@@ -190,7 +252,7 @@ func (c *cluster) undoUnderWriter(etcd bool, want map[string]string) {
 	c.requireData()
 
 	out = c.MustFail("backup", "undo", mistake, "--yes")
-	require.Contains(t, out, fmt.Sprintf("Restored %d of %d keys", keys-2-min(writes, keys/10), keys))
+	require.Contains(t, out, fmt.Sprintf("deleted 0 of %d keys. Skipped %d,", keys, 2+min(writes, keys/10)))
 	c.requireData()
 }
 
@@ -217,12 +279,12 @@ func TestUndoRestoresKeysWithALiveLeaseOnRequest(t *testing.T) {
 	c.MustRun("delete-prefix", "app/", "--etcd")
 	revoke("app/ended")
 	mistake := c.findMistake(`admin .* deleted`, "app/live", "--etcd")
-	require.Regexp(t, `app/ended: its lease has ended\n.*app/live: .*--leases`, c.MustFail("backup", "undo", mistake, "--yes"))
+	require.Regexp(t, `app/ended: its lease has ended: add --detach.*\n.*app/live: .*--leases`, c.MustFail("backup", "undo", mistake, "--yes"))
 	alice := filepath.Join(filepath.Dir(c.Config().TLS.CA), "alice.crt")
 	out, status := c.Run("backup", "undo", mistake, "--yes", "--leases", "--tls-cert", alice)
 	require.Equal(t, term.ExitDenied, status, "the lease is not alice's: %s", out)
 	c.requireData()
-	require.Contains(t, c.MustFail("backup", "undo", mistake, "--yes", "--leases"), "Restored 1 of 2 keys")
+	require.Contains(t, c.MustFail("backup", "undo", mistake, "--yes", "--leases"), "Created 1, overwrote 0 and deleted 0 of 2 keys")
 	require.Equal(t, "1", c.ReadEtcd()["app/live"])
 	revoke("app/live")
 	c.requireData()

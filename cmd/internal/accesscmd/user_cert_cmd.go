@@ -72,7 +72,13 @@ func pin(ctx context.Context, a *term.App, cfg *config.Config, name string, keep
 		if upgradeIsIncomplete(ctx, c) {
 			return errors.New("the cluster cannot revoke certificates yet. Next: upgrade all nodes")
 		}
-		return c.Admin().PinCertificates(ctx, name, keep[0], keep[1:]...)
+		before, _ := listedUser(ctx, c, name) // only serves the warning
+		err := c.Admin().PinCertificates(ctx, name, keep[0], keep[1:]...)
+		if err == nil && (before.HasToken || before.HasPassword) {
+			a.PrintWarnings([]string{fmt.Sprintf("any token and password of %s were removed with its earlier "+
+				"certificates. Next, if it needs them: arakoon user token %[1]s, or arakoon user passwd %[1]s", name)})
+		}
+		return err
 	})
 }
 
@@ -141,14 +147,14 @@ func replaceCertificate(ctx context.Context, a *term.App, name string) (*authori
 	return ca, err
 }
 
-// certificateStatus returns which certificates of a user the cluster accepts, as far as the caller can see.
-func certificateStatus(ctx context.Context, c *client.Client, name string) (command.CertificateStatus, error) {
+// listedUser returns a user as far as the caller can see it. A user that is not listed accepts any certificate.
+func listedUser(ctx context.Context, c *client.Client, name string) (clusterinfo.User, error) {
 	users, err := c.Admin().Users(ctx)
 	i := slices.IndexFunc(users, func(u clusterinfo.User) bool { return u.Name == name })
 	if i < 0 {
-		return command.AnyCertificate, err
+		return clusterinfo.User{Certificates: command.AnyCertificate}, err
 	}
-	return users[i].Certificates, nil
+	return users[i], nil
 }
 
 // checkNotPinned returns an error if a running cluster would refuse a new key of a user. Issuing one would
@@ -159,9 +165,9 @@ func checkNotPinned(ctx context.Context, a *term.App, cfg *config.Config, name s
 	}
 	return connect.WithClient(ctx, a, func(ctx context.Context, c *client.Client, _ *config.Config) error {
 		// Errors are ignored, because an admin who has lost its key cannot list the users.
-		if status, _ := certificateStatus(ctx, c, name); status != command.AnyCertificate {
+		if u, _ := listedUser(ctx, c, name); u.Certificates != command.AnyCertificate {
 			return fmt.Errorf("nothing was issued, because the certificates of %s are %v. Next: arakoon user cert %[1]s",
-				name, status)
+				name, u.Certificates)
 		}
 		return nil
 	})

@@ -137,7 +137,7 @@ func addUserWithRoles(ctx context.Context, a *term.App, name string, roles []str
 			return err
 		}
 	}
-	var status command.CertificateStatus
+	var listed clusterinfo.User
 	err = connect.WithClient(ctx, a, func(ctx context.Context, c *client.Client, cfg *config.Config) error {
 		if source != nil && cfg.File == "" {
 			return term.UsageErrorf("--bundle uses the configuration file, " +
@@ -147,11 +147,11 @@ func addUserWithRoles(ctx context.Context, a *term.App, name string, roles []str
 			return err
 		}
 		if cfg.TLS.Service {
-			if status, err = certificateStatus(ctx, c, name); err != nil {
+			if listed, err = listedUser(ctx, c, name); err != nil {
 				return fmt.Errorf("added the user %s, but could not check its certificates: %w", name, err)
 			}
 		}
-		if status == command.AnyCertificate && source != nil && source.HasUserCertificate(name) {
+		if listed.Certificates == command.AnyCertificate && source != nil && source.HasUserCertificate(name) {
 			a.PrintWarnings([]string{fmt.Sprintf("a certificate for %s was issued earlier, and every copy of it "+
 				"has this user's roles. To revoke it: arakoon user cert %[1]s", name)})
 		}
@@ -163,7 +163,7 @@ func addUserWithRoles(ctx context.Context, a *term.App, name string, roles []str
 		return nil
 	})
 	switch {
-	case err != nil, status != command.NoCertificate:
+	case err != nil, listed.Certificates != command.NoCertificate:
 	case source != nil:
 		_, err = replaceCertificate(ctx, a, name)
 	default:

@@ -70,6 +70,9 @@ func revokeLeases(ctx context.Context, a *term.App, c *client.Client, user strin
 	if err == nil && left == 0 {
 		return fmt.Errorf("leases of %s: %w", user, client.ErrNotFound)
 	}
+	if err == nil {
+		fmt.Fprintf(a.Stderr, "revoking %d leases of %s, and deleting all keys that are attached to them\n", left, user)
+	}
 	for err == nil && left > 0 {
 		batchCtx, cancel := context.WithTimeout(ctx, a.Flags.Timeout)
 		err = c.Admin().RevokeLeases(batchCtx, user)

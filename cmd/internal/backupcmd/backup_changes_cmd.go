@@ -66,6 +66,7 @@ type changeListing struct {
 	query    changelist.Query
 
 	timelines bool        // whether the archive has several timelines, whose instances may overlap
+	newest    int         // number of the newest timeline, the only one that "backup undo" reads
 	printed   int         // number of rows or JSON objects
 	table     *term.Table // nil before the first row
 }
@@ -121,6 +122,7 @@ func (l *changeListing) run(ctx context.Context) (err error) {
 	if err != nil {
 		return l.explain(err)
 	}
+	l.newest = source.Catalog.Timelines[len(source.Catalog.Timelines)-1].Number
 	return l.finish(result, source.Catalog.Ranges())
 }
 
@@ -188,7 +190,7 @@ func (l *changeListing) cells(c changelist.Change) []string {
 	if c.Count > 1 {
 		keys = fmt.Sprintf("%d keys from %s to %s", c.Count, keys, l.cell([]byte(c.LastKey)))
 	}
-	cells := []string{at, fmt.Sprint(c.Instance), cmp.Or(c.User, "(master)"), operation, c.Kind.String(), keys}
+	cells := []string{at, fmt.Sprint(c.Instance), c.Author(), operation, c.Kind.String(), keys}
 	if l.a.Flags.Output == term.OutputTable { // scripts expect an integer in plain output
 		cells[1] = c.Label()
 	}
@@ -335,7 +337,20 @@ func (l *changeListing) printSummary(w io.Writer, r *changelist.Result) error {
 		space, advice := term.OtherKeySpace(l.flags.etcd)
 		add("Matching keys were changed in the %s key space. To list these changes, %s.", space, advice)
 	}
-	if r.Updates > 0 {
+	damageFollows := func(g changelist.Gap) bool {
+		return g.Damage != nil && g.After != nil && g.After.Instance >= r.Last.Instance
+	}
+	switch {
+	case r.Updates == 0:
+	case r.Last.Timeline != l.newest || slices.ContainsFunc(r.Gaps, damageFollows):
+		add("These updates cannot be undone, because the archive has a gap after them. To return the keys to their "+
+			"state before the last one, which discards later writes:\n  %s\n  arakoon load --prune %s",
+			l.exportCommand(r.Last), strings.Join(append(l.givenFlags("config"), "undo.dump"), " "))
+	default:
+		if l.timelines {
+			add("Only the updates of history %d can be undone. In another history, an INSTANCE may name another update.",
+				l.newest)
+		}
 		add("To revert an update and keep later writes, start with this dry run:\n  arakoon backup undo %s",
 			strings.Join(append([]string{"INSTANCE"}, l.givenFlags("config", "from", "temp-dir")...), " "))
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"time"
 
@@ -35,23 +36,33 @@ func backupUndoCommand(a *term.App) *cobra.Command {
 		Use:   "undo INSTANCE[-INSTANCE]",
 		Short: "Revert a mistaken update in the running cluster, and keep later writes",
 		Long: `Revert the update that "backup changes" lists as INSTANCE, such as 1042 or 1042.3.
-A range reverts the changes of all users under --prefix, in one key space. Changes of
-users, roles and members cannot be undone. Without --yes, this is a dry run.
+Without --yes, this is a dry run. It counts the keys that the undo would create,
+overwrite and delete, by the user who made the reverted change. Changes of users,
+roles and members cannot be undone.
+
+A range reverts the changes under --prefix, in one key space. If several users made
+them, the command changes nothing and exits with status 2 until you choose with --by.
+Clients without a user are all "anonymous", and "(master)" makes leases expire. To
+tell the clients of one user apart, use --operation. All other updates are kept.
 
 A key is restored if the archive shows no later write or deletion, and the key is
-still as the mistake left it. A key that has its old value counts as restored, so an
+still as the mistake left it. A key that has its old value is left alone, so an
 interrupted undo can be repeated. The other keys are listed, and with --yes the exit
 status is then 4. A change that is made and reverted after the end of the archive
 cannot be seen.
 
 The command waits for the archive to catch up, and replays it like "backup changes".`,
 		Example: `  arakoon backup undo 1042
-  arakoon backup undo 1042-1090 --prefix /registry/ --etcd --yes`,
+  arakoon backup undo 1042-1090 --prefix /registry/ --etcd --by job --operation delete`,
 		Args: cobra.ExactArgs(1),
 	}
 	u := &undo{a: a, flags: addReplayFlags(c)}
 	prefix := c.Flags().String("prefix", "", "revert only the keys with this `prefix`")
-	c.Flags().BoolVar(&u.reverter.Write, "yes", false, "change the keys")
+	c.Flags().StringArrayVar(&u.mistake.Authors, "by", nil, "revert only the updates of this `user`; may be repeated")
+	c.Flags().StringArrayVar(&u.mistake.Operations, "operation", nil,
+		"revert only the updates with this `operation`, such as delete; may be repeated")
+	c.Flags().BoolVar(&u.reverter.Write, "yes", false, "create, overwrite and delete the keys")
+	c.Flags().BoolVar(&u.reverter.Detach, "detach", false, "restore keys whose lease has ended, as keys that never expire")
 	c.Flags().BoolVar(&u.reverter.Leases, "leases", false, "include keys whose lease still exists, which may be locks")
 	c.Flags().BoolVar(&u.allowStale, "allow-stale", false, "use an archive that lags behind the cluster")
 	c.RunE = func(cmd *cobra.Command, args []string) error {
@@ -86,7 +97,8 @@ func (u *undo) parse(argument, prefix string, hasPrefix bool) (err error) {
 			"or a range such as 1042-1090 together with --prefix", argument)
 	}
 	u.mistake = changelist.Mistake{First: positionOf(parts[1], parts[2]), Last: positionOf(parts[3], parts[4]),
-		Run: parts[3] != "", MVCC: u.flags.etcd, MaxBytes: maxUndoBytes}
+		Run: parts[3] != "", MVCC: u.flags.etcd, MaxBytes: maxUndoBytes,
+		Authors: u.mistake.Authors, Operations: u.mistake.Operations}
 	if !u.mistake.Run {
 		u.mistake.Last = u.mistake.First
 	}
@@ -121,15 +133,38 @@ func (u *undo) run(ctx context.Context, c *client.Client) error {
 		return fmt.Errorf("the master %s is too old to undo changes of etcd keys. Next: upgrade the cluster, or %s",
 			master.Source, rollBackAdvice)
 	}
+	err = cmp.Or(checkChoice("--by", u.mistake.Authors, plan.Authors),
+		checkChoice("--operation", u.mistake.Operations, plan.Operations))
+	if err != nil {
+		return err
+	}
+	u.reverter.Write = u.reverter.Write && !u.needsChoice(plan)
 	u.reverter.Reader = bulk.Reader{Client: c, Timeout: u.a.Flags.Timeout, Etcd: plan.MVCC}
-	skipped, err := u.reverter.Revert(ctx, plan.Keys)
+	outcomes, err := u.reverter.Revert(ctx, plan.Keys)
 	if errors.Is(err, client.ErrOutcomeUnknown) { // the usual advice to read the key does not apply
 		err = term.ExitErrorf(term.ExitUnknown, "%v", err)
 	}
 	if err != nil {
 		return fmt.Errorf("the undo is incomplete, and the command can safely be repeated: %w", err)
 	}
-	return u.report(plan, skipped)
+	return u.report(plan, outcomes)
+}
+
+// checkChoice returns an error if a value of a flag selects nothing. A misspelled name among several would
+// otherwise lead to a partial undo that reports success.
+func checkChoice(flag string, chosen, found []string) error {
+	for _, name := range chosen {
+		if !slices.Contains(found, name) {
+			return term.UsageErrorf("%s %q matches no selected update that changed a key, so nothing was changed. "+
+				"Next: correct or omit that flag", flag, name)
+		}
+	}
+	return nil
+}
+
+// needsChoice reports whether the undo would revert the work of several users although none was named.
+func (u *undo) needsChoice(plan *changelist.Undo) bool {
+	return len(u.mistake.Authors) == 0 && len(plan.Authors) > 1
 }
 
 // plan replays the archive. The temporary store is gone before the first key is written.
@@ -186,7 +221,8 @@ func explainPlan(err error) error {
 		return term.UsageErrorf("%v. Next: select one as INSTANCE.N, as arakoon backup changes KEY lists it", err)
 	case errors.Is(err, changelist.ErrNoKeys):
 		return term.UsageErrorf("%v, and changes of users, roles and members cannot be undone. "+
-			"Next: find the INSTANCE with arakoon backup changes KEY. A range of etcd updates needs --etcd", err)
+			"Next: find the INSTANCE, and the values for --by and --operation, with arakoon backup changes KEY. "+
+			"A range of etcd updates needs --etcd", err)
 	case errors.Is(err, changelist.ErrTooLarge):
 		return term.ExitErrorf(term.ExitLimit, "%v of %s. Next: undo one part at a time with --prefix, or %s",
 			err, term.FormatSize(maxUndoBytes), rollBackAdvice)
@@ -195,43 +231,4 @@ func explainPlan(err error) error {
 			"Next: check the INSTANCE, or %s", err, rollBackAdvice)
 	}
 	return err
-}
-
-// report prints the result. reasons is the result of bulk.Reverter.Revert.
-func (u *undo) report(plan *changelist.Undo, reasons []string) (err error) {
-	a := u.a
-	space, _ := term.OtherKeySpace(!plan.MVCC)
-	lines := []string{
-		fmt.Sprintf("The mistake begins with instance %s at %v: %s by %s.",
-			plan.First.Label(), plan.First.Time, plan.First.Operation, cmp.Or(plan.First.User, "the master")),
-		fmt.Sprintf("The mistake changed %d %s keys from %s to %s.",
-			len(plan.Keys), space, a.Show([]byte(plan.Keys[0].Key)), a.Show([]byte(plan.Keys[len(plan.Keys)-1].Key))),
-		fmt.Sprintf("A change that was made and reverted after %v cannot be seen.", plan.Through),
-	}
-	skipped := []term.Object{}
-	for i, reason := range reasons {
-		if key := []byte(plan.Keys[i].Key); reason != "" {
-			o := term.Object{"reason": reason}
-			a.Put(o, "key", key)
-			skipped = append(skipped, o)
-			lines = append(lines, fmt.Sprintf("  skip %s: %s", a.Show(key), reason))
-		}
-	}
-	restored := len(plan.Keys) - len(skipped)
-	switch {
-	case a.IsJSON():
-		err = a.PrintJSON(term.Object{"dry_run": !u.reverter.Write, "etcd": plan.MVCC, "restored": restored,
-			"skipped": skipped, "through": pointFields(plan.Through)})
-	case u.reverter.Write:
-		err = a.PrintSteps(append(lines, fmt.Sprintf("Restored %d of %d keys.", restored, len(plan.Keys))), nil)
-	default:
-		err = a.PrintSteps(append(lines, fmt.Sprintf(
-			"Would restore %d of %d keys, counting those that have their old value already. Nothing was changed.",
-			restored, len(plan.Keys))), []string{"repeat the command with --yes"})
-	}
-	if err != nil || len(skipped) == 0 || !u.reverter.Write {
-		return err
-	}
-	return term.ExitErrorf(term.ExitAssertion, "the undo has finished, but skipped %d of the keys. "+
-		"Next: to see their old values, run arakoon backup changes KEY --values --etcd=%t", len(skipped), plan.MVCC)
 }

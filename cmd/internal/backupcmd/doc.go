@@ -12,5 +12,6 @@
 //	backup_replay.go       the temporary store in which an archive is replayed
 //	backup_changes_cmd.go  backup changes
 //	backup_undo_cmd.go     backup undo
+//	backup_undo_report.go  the keys that an undo creates, overwrites and deletes
 //	backup_export_cmd.go   backup export
 package backupcmd

@@ -16,15 +16,37 @@ type Reverter struct {
 	Reader
 	Write  bool // false for a dry run
 	Leases bool // whether to change keys that have a lease before or after the mistake
+	Detach bool // whether to restore keys whose lease has ended, without a lease
+
+	ended map[int64]bool // caches whether a lease has ended, during one call to Revert
 }
 
-// Revert returns for each key the reason why the key was skipped, or "" if the key has its old value.
+// Action is what Revert does to a key, or would do without Reverter.Write.
+type Action string
+
+// Values of Action.
+const (
+	Create    Action = "create"
+	Overwrite Action = "overwrite"
+	Delete    Action = "delete"
+	Keep      Action = "keep" // the key has its old value already
+	Skip      Action = "skip"
+)
+
+// Outcome is the result of Revert for one key.
+type Outcome struct {
+	Action Action
+	Reason string // set only for Skip
+}
+
+// Revert returns the outcome for each key.
 //
 // Revert does not retry an update whose outcome is unknown. A client may have deleted a restored key
 // meanwhile, and only the archive distinguishes that key from one that was never restored.
-func (r Reverter) Revert(ctx context.Context, keys []*changelist.Reversal) (skipped []string, err error) {
-	skipped = make([]string, len(keys))
-	send := func(items []item) error { return r.revertBatch(ctx, items, keys, skipped) }
+func (r Reverter) Revert(ctx context.Context, keys []*changelist.Reversal) ([]Outcome, error) {
+	r.ended = map[int64]bool{0: false} // 0 is no lease
+	outcomes := make([]Outcome, len(keys))
+	send := func(items []item) error { return r.revertBatch(ctx, items, keys, outcomes) }
 	var b batch
 	for i, k := range keys {
 		// Both values count towards the size of a batch.
@@ -36,29 +58,32 @@ func (r Reverter) Revert(ctx context.Context, keys []*changelist.Reversal) (skip
 		}
 		b.add(next)
 	}
-	return skipped, b.flush(send)
+	return outcomes, b.flush(send)
 }
 
 // revertBatch reads and restores the keys whose indexes are the tags of items. If a client changes a key in
 // between, the update fails, and sendOrSplit repeats the call.
-func (r Reverter) revertBatch(ctx context.Context, items []item, keys []*changelist.Reversal, skipped []string) error {
+func (r Reverter) revertBatch(ctx context.Context, items []item, keys []*changelist.Reversal, results []Outcome) error {
 	current, err := r.entries(ctx, items)
 	if err != nil {
 		return err
 	}
 	var writes []*changelist.Reversal
 	for i, it := range items {
-		k := keys[it.tag]
-		if skipped[it.tag] != "" || k.IsUndone(current[i]) {
+		if results[it.tag].Action == Skip {
 			continue
 		}
-		obstacle, err := r.leaseObstacle(ctx, k)
+		k := *keys[it.tag]
+		ended, err := r.hasEnded(ctx, orZero(k.Before).Lease)
 		if err != nil {
 			return err
 		}
-		skipped[it.tag] = cmp.Or(k.Conflict(current[i]), obstacle)
-		if skipped[it.tag] == "" {
-			writes = append(writes, k)
+		if ended && r.Detach {
+			k.Before = &mvcc.Entry{Value: k.Before.Value}
+		}
+		results[it.tag] = r.decide(&k, current[i], ended)
+		if action := results[it.tag].Action; action != Keep && action != Skip {
+			writes = append(writes, &k)
 		}
 	}
 	if !r.Write || len(writes) == 0 {
@@ -66,25 +91,41 @@ func (r Reverter) revertBatch(ctx context.Context, items []item, keys []*changel
 	}
 	err = r.restore(ctx, writes)
 	if len(items) == 1 && errors.Is(err, client.ErrAssertionFailed) {
-		skipped[items[0].tag] = changelist.RecentConflict
+		results[items[0].tag] = Outcome{Skip, changelist.RecentConflict}
 		return nil
 	}
 	return err
 }
 
-// leaseObstacle returns the reason why a lease prevents restoring k, or "".
-func (r Reverter) leaseObstacle(ctx context.Context, k *changelist.Reversal) (_ string, err error) {
-	lease := orZero(k.Before).Lease
-	if lease != 0 {
-		_, err = r.Query(ctx, mvcc.GetLease{ID: lease})
+// decide returns the outcome for k. current is nil if the key is absent, and ended reports whether the lease
+// that the key had before the mistake has ended.
+func (r Reverter) decide(k *changelist.Reversal, current *mvcc.Entry, ended bool) Outcome {
+	switch conflict := k.Conflict(current); {
+	case k.IsUndone(current):
+		return Outcome{Action: Keep}
+	case conflict != "":
+		return Outcome{Skip, conflict}
+	case ended && !r.Detach:
+		return Outcome{Skip, "its lease has ended: add --detach to restore it as a key that never expires"}
+	case !r.Leases && (orZero(k.Before).Lease != 0 || orZero(k.After).Lease != 0):
+		return Outcome{Skip, "has a lease and may be a lock: add --leases to include the key"}
+	case k.Before == nil:
+		return Outcome{Action: Delete}
+	case current == nil:
+		return Outcome{Action: Create}
 	}
-	switch {
-	case errors.Is(err, mvcc.ErrLeaseNotFound):
-		return "its lease has ended", nil
-	case !r.Leases && (lease != 0 || orZero(k.After).Lease != 0):
-		return "has a lease and may be a lock: add --leases to include the key", err
+	return Outcome{Action: Overwrite}
+}
+
+func (r Reverter) hasEnded(ctx context.Context, lease int64) (bool, error) {
+	if _, known := r.ended[lease]; !known {
+		_, err := r.Query(ctx, mvcc.GetLease{ID: lease})
+		if err != nil && !errors.Is(err, mvcc.ErrLeaseNotFound) {
+			return false, err
+		}
+		r.ended[lease] = err != nil
 	}
-	return "", err
+	return r.ended[lease], nil
 }
 
 // restore restores all keys atomically. It returns client.ErrAssertionFailed unless each key is as the

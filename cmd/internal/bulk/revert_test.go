@@ -32,12 +32,21 @@ func TestReverter_KeepsAWriteThatTheArchiveLacks(t *testing.T) {
 		require.ErrorIs(t, err, client.ErrAssertionFailed)
 		require.True(t, isRefusal(err))
 
-		for range 2 {
-			skipped, err := r.Revert(ctx, keys)
+		for _, action := range []Action{Create, Keep} {
+			outcomes, err := r.Revert(ctx, keys)
 			require.NoError(t, err)
-			require.Equal(t, []string{"", changelist.RecentConflict, ""}, skipped)
+			require.Equal(t, []Outcome{{Action: action}, {Skip, changelist.RecentConflict}, {Action: action}}, outcomes)
 		}
-		for key, want := range map[string]string{"a": "old", "b": "later", "c": ""} {
+
+		// The lease does not exist.
+		leased := []*changelist.Reversal{{Key: "d", Before: &mvcc.Entry{Value: []byte("old"), Lease: 7}}}
+		for n, action := range []Action{Skip, Create, Keep} {
+			r.Detach = n > 0
+			outcomes, err := r.Revert(ctx, leased)
+			require.NoError(t, err)
+			require.Equal(t, action, outcomes[0].Action)
+		}
+		for key, want := range map[string]string{"a": "old", "b": "later", "c": "", "d": "old"} {
 			e, _, err := space.Get(ctx, key)
 			require.NoError(t, err)
 			require.Equal(t, want, string(e.Value))

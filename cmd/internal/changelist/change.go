@@ -2,6 +2,7 @@ package changelist
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -32,6 +33,9 @@ func (u Update) Label() string {
 	}
 	return fmt.Sprint(u.Instance)
 }
+
+// Author returns the user of u, or "(master)" for the expiry of a lease.
+func (u Update) Author() string { return cmp.Or(u.User, "(master)") }
 
 // These are the operations that have an operand.
 const (

@@ -20,6 +20,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore"
@@ -245,12 +246,22 @@ func (s *search) endGap(store *kvstore.Store) error {
 		}
 		gap.KeysDiffer = digest != s.digest
 	}
-	startsArchive := gap.After == nil && gap.Reason == "" && s.query.Since == 0
-	if gap.Before.Clock.Time >= s.query.Since && !startsArchive {
-		s.result.Gaps = append(s.result.Gaps, gap)
+	startsArchive := gap.After == nil && gap.Reason == ""
+	if gap.Before.Clock.Time < s.query.Since || startsArchive && s.query.Since == 0 {
+		return nil
 	}
+	if startsArchive && isOfNewCluster(*gap.Before) {
+		if digest, err := s.digestOf(store); err != nil || digest == sha256.Sum256(nil) {
+			return err
+		}
+	}
+	s.result.Gaps = append(s.result.Gaps, gap)
 	return nil
 }
+
+// isOfNewCluster reports whether p lies in the first moments of a cluster. The first full backup always follows
+// a few instances. If it has no selected key, the history of those keys is taken to begin with it.
+func isOfNewCluster(p archive.Point) bool { return p.Instance < 1000 && p.Clock.Elapsed < time.Minute }
 
 func pointOf(store *kvstore.Store) archive.Point {
 	return archive.Point{Instance: store.Applied(), Clock: store.LogState().Clock}

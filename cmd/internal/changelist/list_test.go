@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
@@ -144,6 +145,28 @@ func TestList_StartsAtTheNewestBackupBeforeTheInterval(t *testing.T) {
 	require.Len(t, h.changes, 2)
 }
 
+func TestList_ReportsNoGapBeforeANewClusterHadTheKeys(t *testing.T) {
+	for _, c := range []struct {
+		key       string
+		instances int
+		age       time.Duration
+		gaps      int
+	}{{"other", 1, 0, 0}, {"k/1", 1, 0, 1}, {"other", 1, time.Hour, 1}, {"other", 1000, 0, 1}} {
+		bucket := archive.Memory{}
+		b := archivetest.New(t, bucket, nil)
+		b.Apply(command.Nop{})
+		b.Skew = c.age
+		for range c.instances {
+			b.Skew -= time.Second // cancels the time that an instance takes
+			b.Apply(set(c.key, "x"))
+		}
+		b.StartTimeline("")
+		b.Backup()
+		_, result := lines(t, bucket, Query{Keys: underK, Since: archivetest.TimeOf(0)})
+		require.Len(t, result.Gaps, c.gaps, "%+v", c)
+	}
+}
+
 func TestList_ReportsWhetherTheKeysChangedInAGap(t *testing.T) {
 	bucket, b := begun(t)
 	b.Apply(set("k/1", "x"))
@@ -217,7 +240,7 @@ func TestList_ListsEachChangeOrReportsItsGap(t *testing.T) {
 		q := Query{Keys: underK}
 		first, through := core.Instance(2), last
 		if rapid.Bool().Draw(r, "has since") {
-			first = core.Instance(rapid.IntRange(1, int(last)+1).Draw(r, "since"))
+			first = core.Instance(rapid.IntRange(2, int(last)+1).Draw(r, "since"))
 			q.Since = archivetest.TimeOf(first)
 			through = max(first, last)
 		}

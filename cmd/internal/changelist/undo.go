@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/tidwall/btree"
@@ -39,6 +40,9 @@ type Mistake struct {
 	Prefix      string
 	MVCC        bool // key space of a run; a single update determines its own key space
 	MaxBytes    int  // limit on the memory for the changed keys and their values
+	// Authors and Operations, unless empty, select only the updates with one of these values of
+	// Update.Author and Update.Operation. The other updates are kept like those after Last.
+	Authors, Operations []string
 }
 
 // Reversal describes one key that a mistake has changed.
@@ -46,6 +50,8 @@ type Reversal struct {
 	Key string
 	// Before and After are the entry before and after the mistake, or nil if the key was absent.
 	Before, After *mvcc.Entry
+	// Authors lists the authors of the changes between Before and After, in ascending order.
+	Authors []string
 	// Superseded is the last instance in which a later update wrote or deleted the key, or 0.
 	Superseded core.Instance
 }
@@ -59,6 +65,8 @@ type Undo struct {
 	MVCC    bool
 	Keys    []*Reversal   // in ascending order, and never empty
 	Through archive.Point // later changes are known up to this point
+	// Authors and Operations describe the selected updates that changed a key, in ascending order.
+	Authors, Operations []string
 }
 
 // Errors of PlanUndo.
@@ -81,7 +89,7 @@ func PlanUndo(catalog *archive.Catalog, timeline int, m Mistake, host Replayer) 
 		return nil, err
 	}
 	defer func() { err = cmp.Or(err, store.Close()) }()
-	p := &planner{mistake: m, deleted: map[mvcc.Span]bool{}}
+	p := &planner{mistake: m, deleted: map[deletedSpan]bool{}}
 	store.Observe(kvstore.Observer{Keys: kvstore.Selection{Key: m.Prefix, Prefix: true}, Values: true,
 		Effect: p.effect, Deletion: p.deletion})
 	route.To = archive.Target{}
@@ -101,16 +109,41 @@ func PlanUndo(catalog *archive.Catalog, timeline int, m Mistake, host Replayer) 
 type planner struct {
 	Undo
 	mistake Mistake
+	update  Update // the last update that isMistake has described
 	keys    btree.Map[string, *Reversal]
-	deleted map[mvcc.Span]bool // spans that the mistake has deleted
-	bytes   int                // upper bound on the memory of keys
+	deleted map[deletedSpan]bool // deletions that belong to the mistake
+	bytes   int                  // upper bound on the memory of keys
 	err     error
 }
 
-// isMistake reports whether an update of the current instance is selected.
+type deletedSpan struct {
+	mvcc.Span
+	user string
+}
+
+// isMistake reports whether an update of the current instance is selected. If so, p.update describes it.
 func (p *planner) isMistake(cause kvstore.Cause, inMVCC bool) bool {
 	m, i := &p.mistake, p.Through.Instance
-	return m.First.compare(i, cause.Index) <= 0 && m.Last.compare(i, cause.Index) >= 0 && (!m.Run || inMVCC == m.MVCC)
+	if m.First.compare(i, cause.Index) > 0 || m.Last.compare(i, cause.Index) < 0 || m.Run && inMVCC != m.MVCC {
+		return false
+	}
+	if p.update.Instance != i || p.update.Index != cause.Index {
+		p.update = Update{Instance: i, Time: p.Through.Clock.Time}
+		p.update.describe(cause)
+	}
+	return admits(m.Authors, p.update.Author()) && admits(m.Operations, p.update.Operation)
+}
+
+func admits(chosen []string, name string) bool {
+	return len(chosen) == 0 || slices.Contains(chosen, name)
+}
+
+// withName adds name to an ascending list, unless the list has it.
+func withName(names []string, name string) []string {
+	if n, found := slices.BinarySearch(names, name); !found {
+		return slices.Insert(names, n, name)
+	}
+	return names
 }
 
 func (p *planner) effect(cause kvstore.Cause, e kvstore.Effect) bool {
@@ -131,14 +164,17 @@ func (p *planner) effect(cause kvstore.Cause, e kvstore.Effect) bool {
 func (p *planner) record(cause kvstore.Cause, e kvstore.Effect) {
 	if p.keys.Len() == 0 {
 		p.MVCC = e.MVCC
-		p.First = Update{Instance: p.Through.Instance, Time: p.Through.Clock.Time}
-		p.First.describe(cause)
+		p.First = p.update
 	}
+	p.Authors = withName(p.Authors, p.update.Author())
+	p.Operations = withName(p.Operations, p.update.Operation)
 	r, known := p.keys.Get(e.Key)
-	if !known {
+	// If an update that is kept lies between two changes of the mistake, the key returns to the result of that update.
+	if !known || r.Superseded != 0 {
 		r = &Reversal{Key: strings.Clone(e.Key), Before: copyIf(e.Kind != kvstore.Created, e.Before)}
 		p.keys.Set(r.Key, r)
 	}
+	r.Authors = withName(r.Authors, p.update.Author())
 	r.After = copyIf(e.Kind != kvstore.Deleted, e.After)
 	p.bytes += reversalOverhead + len(e.Key) + len(e.Before.Value) + len(e.After.Value)
 }
@@ -151,11 +187,14 @@ func copyIf(exists bool, e mvcc.Entry) *mvcc.Entry {
 }
 
 // deletion treats a later deletion as a change even if the key was absent. Otherwise the undo would bring
-// back a key that a client has deleted on purpose. A mere repetition of the mistake does not count.
+// back a key that a client has deleted on purpose. A mere repetition of the mistake by the same user does
+// not count.
 func (p *planner) deletion(cause kvstore.Cause, inMVCC bool, s mvcc.Span) {
-	if p.isMistake(cause, inMVCC) {
-		p.deleted[mvcc.Span{Key: strings.Clone(s.Key), End: strings.Clone(s.End)}] = true
-	} else if !p.deleted[s] {
+	// A user who has changed no key has no part in the mistake, and the operator is not asked about that user.
+	if p.isMistake(cause, inMVCC) && slices.Contains(p.Authors, p.update.Author()) {
+		span := mvcc.Span{Key: strings.Clone(s.Key), End: strings.Clone(s.End)}
+		p.deleted[deletedSpan{span, strings.Clone(cause.User)}] = true
+	} else if !p.deleted[deletedSpan{s, cause.User}] {
 		p.supersede(inMVCC, s)
 	}
 }

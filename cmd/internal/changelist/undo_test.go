@@ -85,6 +85,39 @@ func TestPlanUndo_SelectsOneUpdateOrARun(t *testing.T) {
 	require.ErrorIs(t, err, ErrNoKeys)
 }
 
+func TestPlanUndo_KeepsTheUpdatesThatWereNotChosen(t *testing.T) {
+	remove := command.Delete{Key: "k"}
+	job := func(u command.Update) command.Update { return as("job", u) }
+	shop := func(u command.Update) command.Update { return as("shop", u) }
+	for name, c := range map[string]struct {
+		updates             []command.Update
+		authors, operations []string
+		want                string
+	}{
+		"write before":    {[]command.Update{shop(set("k", "good")), job(remove)}, []string{"job"}, nil, "k good - 0"},
+		"write after":     {[]command.Update{job(remove), shop(set("k", "good"))}, []string{"job"}, nil, "k old - 4"},
+		"write between":   {[]command.Update{job(remove), shop(set("k", "good")), job(remove)}, []string{"job"}, nil, "k good - 0"},
+		"same deletion":   {[]command.Update{job(remove), shop(remove)}, []string{"job"}, nil, "k old - 4"},
+		"nobody chosen":   {[]command.Update{job(remove), shop(remove)}, nil, nil, "k old - 4"},
+		"both chosen":     {[]command.Update{job(remove), shop(set("k", "bad"))}, []string{"job", "shop"}, nil, "k old bad 0"},
+		"other operation": {[]command.Update{set("k", "good"), remove, set("new", "good")}, nil, []string{"delete"}, "k good - 0"},
+	} {
+		bucket, b := begun(t)
+		b.Apply(set("k", "old"))
+		m := single(3, WholeInstance)
+		m.Run = true
+		m.Authors = c.authors
+		m.Operations = c.operations
+		for _, u := range c.updates {
+			m.Last.Instance = b.Apply(u)
+		}
+		b.Segment()
+		keys, err := planned(t, bucket, m)
+		require.NoError(t, err, name)
+		require.Equal(t, []string{c.want}, keys, name)
+	}
+}
+
 // Limit: Keys and values of one `arakoon backup undo`
 func TestPlanUndo_LimitsItsMemory(t *testing.T) {
 	bucket, b := begun(t)

@@ -202,13 +202,16 @@ in steps. If it is interrupted, run it again.`,
 const notAtomicWarning = "the prefix has too many keys for one update, so they are deleted in steps. This is not " +
 	"atomic: other clients see a partial deletion, and keys that are written meanwhile may remain"
 
+// errEmptyPrefix guards against an unset variable in a script.
+var errEmptyPrefix = term.UsageErrorf("the empty prefix deletes every key: pass --yes to confirm")
+
 func deletePrefix(ctx context.Context, a *term.App, argument string, yes bool) error {
 	prefix, err := a.DecodeKey(argument)
 	if err != nil {
 		return err
 	}
 	if prefix == "" && !yes {
-		return term.UsageErrorf("the empty prefix deletes every key: pass --yes to confirm")
+		return errEmptyPrefix
 	}
 	return withKeySpace(a, nil, func(s keySpaces) error {
 		n, revision, err := s.selected.DeletePrefix(ctx, prefix)

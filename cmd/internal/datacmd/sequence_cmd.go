@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -29,7 +30,8 @@ const maxScript = 4 * command.MaxUpdateBytes
 
 // SequenceCommand returns the command "arakoon sequence".
 func SequenceCommand(a *term.App) *cobra.Command {
-	return &cobra.Command{
+	var yes bool
+	c := &cobra.Command{
 		Use:   "sequence [FILE]",
 		Short: "Execute several updates atomically",
 		Long: `Execute the steps in FILE, or on standard input, as one atomic transaction. Write
@@ -52,7 +54,7 @@ the exit code is 4.`,
   EOF`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			s, err := readSequence(a, args)
+			s, err := readSequence(a, args, yes)
 			if err != nil {
 				return err
 			}
@@ -61,21 +63,23 @@ the exit code is 4.`,
 			})
 		},
 	}
+	c.Flags().BoolVar(&yes, "yes", false, "confirm that an empty prefix deletes every key")
+	return c
 }
 
-func readSequence(a *term.App, args []string) (*client.Sequence, error) {
+func readSequence(a *term.App, args []string, yes bool) (*client.Sequence, error) {
 	if len(args) == 0 || args[0] == "-" {
-		return parseSequence(a, "standard input", a.Input())
+		return parseSequence(a, "standard input", a.Input(), yes)
 	}
 	f, err := os.Open(args[0])
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = f.Close() }() // opened read-only
-	return parseSequence(a, args[0], f)
+	return parseSequence(a, args[0], f, yes)
 }
 
-func parseSequence(a *term.App, name string, r io.Reader) (*client.Sequence, error) {
+func parseSequence(a *term.App, name string, r io.Reader, yes bool) (*client.Sequence, error) {
 	s := client.NewSequence()
 	text := &io.LimitedReader{R: r, N: maxScript}
 	lines := bufio.NewScanner(text)
@@ -84,6 +88,9 @@ func parseSequence(a *term.App, name string, r io.Reader) (*client.Sequence, err
 		words, err := SplitWords(lines.Text())
 		if err == nil && len(words) > 0 {
 			err = step(a, s, words)
+		}
+		if err == nil && !yes && slices.Equal(words, []string{"delete-prefix", ""}) {
+			err = errEmptyPrefix
 		}
 		if s.Len() > command.MaxSteps {
 			err = fmt.Errorf("the sequence exceeds the limit of %d steps; split it into several sequences", command.MaxSteps)

@@ -38,9 +38,9 @@ func TestEndlessInputIsRejected(t *testing.T) {
 	value, err := a.DecodeValue("-")
 	require.NoError(t, err)
 	require.False(t, command.DefaultLimits().Check(command.Set{Value: value}) == nil, "it is too long to be stored")
-	_, err = parseSequence(a, "f", &again{text: strings.Repeat("set a b\n", 4096)})
+	_, err = parseSequence(a, "f", &again{text: strings.Repeat("set a b\n", 4096)}, false)
 	require.ErrorContains(t, err, "exceeds the limit of 65536 steps; split it into several sequences")
-	_, err = parseSequence(a, "f", &again{text: "# " + strings.Repeat("x", 1<<20) + "\n"})
+	_, err = parseSequence(a, "f", &again{text: "# " + strings.Repeat("x", 1<<20) + "\n"}, false)
 	require.ErrorContains(t, err, "f is larger than 128.0 MiB; a sequence is a single update and is limited to 32.0 MiB")
 }
 

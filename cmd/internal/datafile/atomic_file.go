@@ -100,17 +100,18 @@ func OpenOutput(ctx context.Context, a *term.App, path string) (*Output, error) 
 	return &Output{to: f, File: f}, nil
 }
 
-// OpenDumpOutput is like OpenOutput, but never replaces a backup or a store file, which may be the
-// command's own input or the only copy of the data.
+// OpenDumpOutput is like OpenOutput, but never replaces a file that FormatOf recognises, except for a dump.
+// Such a file may be the command's own input, or the only copy of data, keys or settings.
 func OpenDumpOutput(ctx context.Context, a *term.App, path string) (*Output, error) {
 	if info, err := os.Stat(path); path != "-" && err == nil && info.Mode().IsRegular() && !isStdout(a, info) {
 		format, _, err := FormatOf(path)
 		if err != nil {
 			return nil, err
 		}
-		if format == FormatBackup || format == FormatStore || format == FormatEtcd { // OpenOutput protects archives
+		if format != formatOther && format != FormatDump {
 			return nil, term.UsageErrorf(
-				"%s is a backup or a store file, and a dump would destroy it; choose another name for the output", path)
+				"%s is a backup, a store, a log, a configuration file or a compressed file, "+
+					"and a dump would destroy it; choose another name for the output", path)
 		}
 	}
 	return OpenOutput(ctx, a, path)

@@ -113,11 +113,14 @@ func Load(ctx context.Context, a *term.App, in *LoadInput, f LoadFlags) error {
 func (l *loader) printResult() (err error) {
 	a := l.app
 	stored := l.native.keys + l.etcd.keys
+	overwritten := l.native.different + l.etcd.different
 	if a.IsJSON() {
-		err = a.PrintJSON(term.Object{"stored": stored, "etcd_keys": l.etcd.keys,
-			"overwritten": l.native.different + l.etcd.different,
-			"deleted":     l.surplus, "skipped_leased": l.leased, "kept_leased": l.surplusLeased})
+		err = a.PrintJSON(term.Object{"stored": stored, "etcd_keys": l.etcd.keys, "overwritten": overwritten,
+			"deleted": l.surplus, "skipped_leased": l.leased, "kept_leased": l.surplusLeased})
 	} else {
+		if overwritten > 0 {
+			fmt.Fprintf(a.Stderr, "overwrote %d keys that differed from the input\n", overwritten)
+		}
 		if l.prune {
 			fmt.Fprintf(a.Stderr, "deleted %d keys that the dump lacks\n", l.surplus)
 		}

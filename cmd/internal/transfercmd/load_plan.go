@@ -43,6 +43,7 @@ type loader struct {
 	writes        int       // number of keys to write
 	bytes         uint64    // total size of these keys and their values
 	surplus       int       // number of keys that --prune deletes
+	firstSurplus  string    // the lowest of these keys
 	surplusKeys   spoolFile // these keys, as a dump without values
 	surplusLeased int       // number of keys that --prune keeps because they have a lease
 }
@@ -347,6 +348,9 @@ func (f *surplusFinder) save(key bulk.Key) error {
 	if err := l.require(command.RoleWrite, key.Name); err != nil {
 		return err
 	}
+	if l.surplus == 0 {
+		l.firstSurplus = key.Name
+	}
 	l.surplus++
 	_, err := fmt.Fprintf(f.saved, "%s\t\n", command.Quote(key.Name))
 	return err
@@ -399,8 +403,8 @@ func (l *loader) question(cluster string) string {
 		lines = append(lines, fmt.Sprintf("%d etcd keys of cluster %s have a different value or a lease and will be overwritten, for example %s.", s.different, cluster, command.QuoteShort(s.example)))
 	}
 	if l.surplus > 0 {
-		lines = append(lines, fmt.Sprintf("%d %v will be deleted from cluster %s, because the dump lacks them.",
-			l.surplus, l.dump.Scopes[0], cluster))
+		lines = append(lines, fmt.Sprintf("%d %v will be deleted from cluster %s, because the dump lacks them, for example %s.",
+			l.surplus, l.dump.Scopes[0], cluster, command.QuoteShort(l.firstSurplus)))
 	}
 	if l.enablesEtcd {
 		lines = append(lines, fmt.Sprintf("The input has etcd keys, so the revisions feature of cluster %s will be enabled permanently.", cluster))
