@@ -133,6 +133,9 @@ func mvccOperationOf(request mvcc.Request) string {
 		}
 		return "delete-range"
 	case mvcc.Txn:
+		if len(r.If) == 0 && len(r.Then) == 1 { // the arakoon command sends each update in this form
+			return mvccOperationOf(r.Then[0])
+		}
 		return "transaction"
 	case mvcc.Revoke:
 		return "lease-revoke"

@@ -101,7 +101,7 @@ func TestList_NamesTheUserAndTheOperationInBothKeySpaces(t *testing.T) {
 	require.Empty(t, result.Gaps)
 
 	versioned, result := lines(t, bucket, Query{Keys: underK, MVCC: true})
-	require.Equal(t, []string{"3.1 carol transaction() created 1 k/1..k/1", "4.0  lease-expiry() deleted 1 k/1..k/1"}, versioned)
+	require.Equal(t, []string{"3.1 carol put() created 1 k/1..k/1", "4.0  lease-expiry() deleted 1 k/1..k/1"}, versioned)
 	require.Equal(t, 3, result.InOtherSpace)
 }
 
