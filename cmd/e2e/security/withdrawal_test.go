@@ -101,7 +101,8 @@ func TestRevokedCertificateIsRefusedEverywhere(t *testing.T) {
 
 	require.True(t, thieves[0].canWrite())
 	stolen, unrelated := thieves[0].connect(), thieves[1].connect()
-	c.MustRun("user", "cert", "alice")
+	c.MustRun("user", "token", "alice")
+	require.Contains(t, c.MustRun("user", "cert", "alice"), "token and password of alice were removed")
 	began := time.Now()
 	require.Zero(t, stillOpen(stolen, time.Second))
 	t.Logf("%d connections were closed %v after the command", len(stolen), time.Since(began))

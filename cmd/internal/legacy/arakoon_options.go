@@ -102,7 +102,8 @@ var Options = []Option{
 	{Name: "--mark-tlog", args: twoStrings, action: true,
 		Help: "<file> <text>  only check the file, because nodes do not need close markers"},
 	{Name: "--unsafe-close-tlog", args: twoStrings, action: true, Help: "<file> <node>  same as --mark-tlog"},
-	{Name: "--benchmark", action: true, Help: "  overwrite and read the keys 000000000000, 000000000001, ..., leave them in the cluster, and append the timings to the files c1, c2, ..."},
+	{Name: "--benchmark", action: true, Help: "  overwrite and read the keys 000000000000, 000000000001, ..., " +
+		"leave them in the cluster, and append the timings to the files c1, c2, ..."},
 	{Name: "-max_n", args: []argKind{argInt}, Help: "<n>  keys per client (default 1000000)"},
 	{Name: "-key_size", args: []argKind{argInt}, Help: "<bytes>  key size, at least 12"},
 	{Name: "-value_size", args: []argKind{argInt}, Help: "<bytes>  value size, at least 10"},
