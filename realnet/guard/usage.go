@@ -271,13 +271,14 @@ func (u *usage) vote(r *Request, cost time.Duration) {
 	u.lead -= cost
 	if u.lead < 0 {
 		u.lead = -u.lead
-		u.example = Request{Operation: r.Operation, Key: shortCopy(r.Key), End: shortCopy(r.End)}
+		u.example = Request{Operation: r.Operation, Key: ShortKey(r.Key), End: ShortKey(r.End)}
 		u.folder = u.example.Key[:strings.LastIndexByte(u.example.Key, '/')+1]
 	}
 }
 
-// shortCopy returns a copy of as much of a key as printable needs.
-func shortCopy(key string) string { return strings.Clone(key[:min(len(key), maxKeyBytes+1)]) }
+// ShortKey returns a copy of as much of a key as a report shows. Retaining the key itself could keep a large request in
+// memory that no claim covers.
+func ShortKey(key string) string { return strings.Clone(key[:min(len(key), maxKeyBytes+1)]) }
 
 func (u *usage) load(now time.Duration) ClientLoad {
 	u.mu.Lock()

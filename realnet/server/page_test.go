@@ -4,11 +4,13 @@ import (
 	"crypto/tls"
 	"fmt"
 	"html"
+	"net"
 	"net/http"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -16,6 +18,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
@@ -71,6 +74,49 @@ func TestKeys_WithUsersTheRolesDecide(t *testing.T) {
 	require.NoError(t, root.Admin().GrantRole(ctx, command.Anonymous, clusterinfo.Grant{Role: read, Prefix: "p/"}))
 	check(nil, request{path: "/keys?prefix=p/"}, http.StatusOK, "shared")
 	check(nil, request{path: "/keys", token: "wrong"}, http.StatusUnauthorized, "the token does not belong to any user")
+}
+
+func TestTop_ShowsTheClientsOfAllNodesOnlyToReadersOfAllKeys(t *testing.T) {
+	t.Parallel()
+	var ports []net.Listener
+	l := newSecuredCluster(t, 3, func(c *Config) {
+		for i := len(ports); i < len(c.Nodes); i++ { // all nodes share this slice, and the first has not started yet
+			ports = append(ports, nettest.Listen(t, "127.0.0.1:0"))
+			c.Nodes[i].AdminPort = nettest.PortOf(ports[i])
+		}
+		require.NoError(t, c.AdminListener.Close())
+		c.AdminListener = ports[c.self()]
+	})
+	root, ctx := l.withAdminUser(), testContext(t)
+	require.NoError(t, root.Apply(ctx, client.NewSequence().Set("p/<i>", nil).Set("q/secret", nil)))
+	require.NoError(t, root.Admin().AddUser(ctx, "alice"))
+	require.NoError(t, root.Admin().GrantRole(ctx, "alice", clusterinfo.Grant{Role: read, Prefix: "p/"}))
+	l.everywhere("the role is known", func(s *Server) bool { return s.Policy().HasRole("alice") })
+	remote := l.servers[2].gate.Open("remote", &net.TCPAddr{IP: net.IPv4(192, 0, 2, 1)}, func() bool { return true })
+	defer remote.Close()
+	awaitPage := func(user, path, want string) (page string) {
+		t.Helper()
+		certificate := l.tlsOf(user)
+		nettest.Eventually(t, want, func() bool { // another node may be too slow once
+			remote.Record(time.Now(), &guard.Request{Operation: "GET", Key: "q/secret"})
+			_, page = l.https(t, certificate, request{path: path})
+			return strings.Contains(page, want)
+		})
+		return page
+	}
+
+	page := awaitPage("root", "/top", "<b>remote</b></td><td>192.0.2.1</td>")
+	require.Contains(t, page, "<code>p/&lt;i&gt;</code>")
+	for path, want := range map[string]string{
+		"/top": "alice lacks the role read", "/clients": "alice lacks the role read", "/sizes": "alice lacks the role read",
+		"/top?prefix=p/": "<code>p/&lt;i&gt;</code>", "/sizes?prefix=p/": `"keys":1`,
+	} {
+		require.NotRegexp(t, "secret|remote", awaitPage("alice", path, want))
+		code, _ := l.https(t, nil, request{path: path})
+		require.Equal(t, http.StatusUnauthorized, code)
+	}
+	l.stop(2)
+	require.Contains(t, awaitPage("root", "/top", "Clients are missing from this list"), "node n2: its admin port")
 }
 
 // The ports are those of arakoon dev.

@@ -10,6 +10,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/host"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
@@ -78,7 +79,9 @@ func (s *session) buildCall(r *wire.Request) *Call {
 	signed := s.signUpdate(r.Update)
 	c := &Call{Update: command.Encode(signed), needsVersion: command.NeedsVersion(signed), functions: command.Calls(signed), session: s, op: r.Op,
 		valueBytes: valueBytes(r.Update), receivedAt: time.Now(), mayClose: command.MayClose(r.Update)}
-	c.key, c.end = command.SpanOf(r.Update)
+	key, end := command.SpanOf(r.Update)
+	c.key = guard.ShortKey(key)
+	c.end = guard.ShortKey(end)
 	c.demand = kvstore.DemandOf(r.Update, nil)
 	c.demand.Client = s.account.Client()
 	c.demand.Conn = s.account.ID()
