@@ -3,7 +3,6 @@ package accesscmd
 import (
 	"context"
 	"crypto/x509"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -69,9 +68,6 @@ func pin(ctx context.Context, a *term.App, cfg *config.Config, name string, keep
 	return connect.WithClientFor(a, cfg, func(c *client.Client, _ *config.Config) error {
 		ctx, cancel := context.WithTimeout(ctx, a.Flags.Timeout)
 		defer cancel()
-		if upgradeIsIncomplete(ctx, c) {
-			return errors.New("the cluster cannot revoke certificates yet. Next: upgrade all nodes")
-		}
 		return c.Admin().PinCertificates(ctx, name, keep[0], keep[1:]...)
 	})
 }
@@ -99,13 +95,6 @@ func pinFiles(ctx context.Context, a *term.App, name string, files []string) err
 		keep = append(keep, chain[0])
 	}
 	return pin(ctx, a, cfg, name, keep...)
-}
-
-// upgradeIsIncomplete reports whether the cluster cannot revoke certificates yet.
-func upgradeIsIncomplete(ctx context.Context, c *client.Client) bool {
-	master, _ := c.Admin().WhoMaster(ctx) // without a master, the next request fails too
-	report, err := c.Admin().Members(ctx, master)
-	return err == nil && report.Health != nil && report.Health.Version < command.AuthenticatedSince
 }
 
 // replaceCertificate issues a certificate for a user and revokes the earlier ones. The files are replaced

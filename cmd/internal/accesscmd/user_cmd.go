@@ -197,10 +197,6 @@ cannot remove itself with its own certificate.`,
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return changeUsers(cmd.Context(), a, func(ctx context.Context, c *client.Client) error {
-				if upgradeIsIncomplete(ctx, c) {
-					a.PrintWarnings([]string{"certificates are not revoked until all nodes have been upgraded. " +
-						"If you add this name again, also run arakoon user cert"})
-				}
 				return c.Admin().RemoveUser(ctx, args[0])
 			})
 		},

@@ -60,7 +60,8 @@ func (s *session) checkAccess(u command.Update) (denied error, alive bool) {
 }
 
 // prepareUserChange returns the form in which an audited update enters the log, or an error if it must
-// not be proposed.
+// not be proposed. The replica refuses a change of users until the cluster has reached version
+// command.AuthenticatedSince.
 func (s *session) prepareUserChange(u command.Update) (command.Update, error) {
 	change, changesUser := u.(command.UserChange)
 	if _, onlyLeases := u.(command.RevokeLeases); onlyLeases || !changesUser {
@@ -69,8 +70,7 @@ func (s *session) prepareUserChange(u command.Update) (command.Update, error) {
 	if err := cmp.Or(s.checkFirstUser(u), s.awaitTurnToChangeUsers()); err != nil {
 		return nil, err
 	}
-	b := s.server.backend
-	version := b.Status().Protocol.Version
+	version := s.server.backend.Status().Protocol.Version
 	certificate := tlslistener.Describe(s.nc).Certificate
 
 	// The caller's intermediate CAs are included, because a later root may sign them again.
@@ -83,14 +83,7 @@ func (s *session) prepareUserChange(u command.Update) (command.Update, error) {
 	} else {
 		wrapped.Certificate = certificate.InVersion(version)
 	}
-	if version >= command.AuthenticatedSince || command.NeedsVersion(u) != 0 {
-		return wrapped, nil
-	}
-	// During an upgrade, the log cannot carry the new rules yet, so the master checks them in advance.
-	if _, err := b.Policy().Apply(s.user, wrapped); codeOf(err) == command.CodeBadInput && b.Status().Serving {
-		return nil, err
-	}
-	return u, nil
+	return wrapped, nil
 }
 
 // awaitTurnToChangeUsers limits the rate at which a reader can write to the log, which it does by changing
