@@ -10,6 +10,7 @@ import (
 
 	old "github.com/openvstorage/arakoon-go/cmd/internal/ocaml/ocamltest"
 	"github.com/openvstorage/arakoon-go/realnet/config"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 	"github.com/openvstorage/arakoon-go/realnet/server"
@@ -30,7 +31,7 @@ func oneNode(t *testing.T) *Nodes {
 
 // run starts the node, until stop is called.
 func run(t *testing.T, n *Nodes) (c *Cluster, stop func()) {
-	r := running{ports: map[string]*pipeListener{}}
+	r := running{ports: map[string]*guard.ConnQueue{}}
 	require.NoError(t, r.start(n.Configs))
 	client, err := r.client("c", nettest.Timeout)
 	require.NoError(t, err)

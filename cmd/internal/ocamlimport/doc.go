@@ -17,5 +17,4 @@
 //	content.go  the result of the replay, with its digests and warnings
 //	cluster.go  importing into a running cluster
 //	nodes.go    importing into a new cluster whose nodes are not running
-//	pipe.go     an in-memory listener for connections from this process
 package ocamlimport

@@ -14,6 +14,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/internal/bulk"
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 	"github.com/openvstorage/arakoon-go/realnet/server"
 )
@@ -73,7 +74,7 @@ func (n *Nodes) Import(ctx context.Context, content *Content) error {
 	if err := n.eachHome(markUnfinished); err != nil {
 		return err
 	}
-	r := running{ports: map[string]*pipeListener{}}
+	r := running{ports: map[string]*guard.ConnQueue{}}
 	err := r.start(n.Configs)
 	if err == nil {
 		err = n.fill(ctx, &r, content)
@@ -134,10 +135,13 @@ func (n *Nodes) fill(ctx context.Context, r *running, content *Content) error {
 	return r.checkpoint(ctx, core.Instance(last))
 }
 
+// pipeAddr is the address of a port that accepts only in-memory connections from this process.
+var pipeAddr = &net.UnixAddr{Net: "pipe"}
+
 // running is a set of nodes that run inside this process.
 type running struct {
 	servers []*server.Server
-	ports   map[string]*pipeListener // client listeners by node name
+	ports   map[string]*guard.ConnQueue // client listeners by node name
 }
 
 // These settings reduce the memory use of each node, because several nodes share the process.
@@ -148,9 +152,9 @@ const (
 
 func (r *running) start(configs []server.Config) error {
 	for _, c := range configs {
-		r.ports[c.Name] = newPipeListener()
+		r.ports[c.Name] = guard.NewConnQueue(pipeAddr)
 		c.ClientListener = r.ports[c.Name]
-		c.AdminListener = newPipeListener()
+		c.AdminListener = guard.NewConnQueue(pipeAddr)
 		c.TLS.Service = false
 		c.TLS.ValidateService = false
 		c.ReadOnly = false
@@ -167,9 +171,11 @@ func (r *running) start(configs []server.Config) error {
 
 func (r *running) client(cluster string, timeout time.Duration) (*client.Client, error) {
 	config := client.Config{Cluster: cluster, FixedNodes: true, PageTimeout: timeout}
-	config.Dial = func(ctx context.Context, _, address string) (net.Conn, error) {
+	config.Dial = func(_ context.Context, _, address string) (net.Conn, error) {
 		name, _, _ := net.SplitHostPort(address) // cannot fail for the addresses built below
-		return r.ports[name].dial(ctx)
+		near, far := net.Pipe()
+		r.ports[name].Put(far)
+		return near, nil
 	}
 	for name := range r.ports { // iteration order does not matter
 		config.Nodes = append(config.Nodes, client.Node{Name: name, Addresses: []string{net.JoinHostPort(name, "0")}})
