@@ -8,6 +8,7 @@ import (
 	"io"
 
 	"github.com/openvstorage/arakoon-go/core/frame"
+	"github.com/openvstorage/arakoon-go/core/le"
 )
 
 // MaxName is the maximum length of a node name or cluster ID, in bytes.
@@ -54,34 +55,11 @@ func appendString16(dst []byte, s string) []byte {
 	return append(dst, s...)
 }
 
-func cutString16(b []byte) (s string, rest []byte, ok bool) {
-	if len(b) < 2 {
-		return "", nil, false
-	}
-	n := int(binary.LittleEndian.Uint16(b))
-	b = b[2:]
-	if n > len(b) {
-		return "", nil, false
-	}
-	return string(b[:n]), b[n:], true
-}
-
 // DecodeHello decodes a hello message returned by Read.
-func DecodeHello(b []byte) (h Hello, err error) {
-	if len(b) < 2 {
-		return h, ErrMalformed
-	}
-	h.Oldest = b[0]
-	h.Newest = b[1]
-	b = b[2:]
-	for _, field := range []*string{&h.Cluster, &h.From, &h.To} {
-		var ok bool
-		*field, b, ok = cutString16(b)
-		if !ok || len(*field) > MaxName {
-			return h, ErrMalformed
-		}
-	}
-	if len(b) != 0 {
+func DecodeHello(b []byte) (Hello, error) {
+	r := le.Reader{Rest: b}
+	h := Hello{Oldest: r.U8(), Newest: r.U8(), Cluster: r.Text(), From: r.Text(), To: r.Text()}
+	if !r.Done() || max(len(h.Cluster), len(h.From), len(h.To)) > MaxName {
 		return h, ErrMalformed
 	}
 	return h, nil
@@ -89,14 +67,13 @@ func DecodeHello(b []byte) (h Hello, err error) {
 
 // DecodeWelcome decodes a welcome message returned by Read.
 func DecodeWelcome(b []byte) (version byte, reason string, err error) {
-	if len(b) < 1 {
+	r := le.Reader{Rest: b}
+	version = r.U8()
+	reason = r.Text()
+	if !r.Done() {
 		return 0, "", ErrMalformed
 	}
-	reason, rest, ok := cutString16(b[1:])
-	if !ok || len(rest) != 0 {
-		return 0, "", ErrMalformed
-	}
-	return b[0], reason, nil
+	return version, reason, nil
 }
 
 // Read reads the magic bytes and exactly one handshake message from src. It also returns the first

@@ -8,6 +8,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/frame"
+	"github.com/openvstorage/arakoon-go/core/le"
 	"github.com/openvstorage/arakoon-go/realnet/address"
 )
 
@@ -88,16 +89,15 @@ func ReadIntroduction(src io.Reader) (in Introduction, err error) {
 	if err != nil {
 		return in, frame.MidFrame(err)
 	}
-	const fixed = 1 + len(in.Disk) + len(in.Proof)
-	if len(b) < fixed {
-		return in, ErrMalformed
+	r := le.Reader{Rest: b}
+	in.Refusal = Refusal(r.U8())
+	copy(in.Disk[:], r.Take(len(in.Disk)))
+	copy(in.Proof[:], r.Take(len(in.Proof)))
+	in.Address = r.Text()
+	in.Recovered = len(r.Rest) == 1 && r.Rest[0] == 1
+	if _, err := address.ParseAnnounced(in.Address); err != nil || r.Failed || len(r.Rest) != 0 && !in.Recovered {
+		return Introduction{}, ErrMalformed
 	}
-	text, rest, ok := cutString16(b[fixed:])
-	recovered := len(rest) == 1 && rest[0] == 1
-	if _, err := address.ParseAnnounced(text); err != nil || !ok || len(rest) != 0 && !recovered {
-		return in, ErrMalformed
-	}
-	in = Introduction{Identity{Fingerprint(b[1:]), text}, [16]byte(b[1+len(in.Disk):]), Refusal(b[0]), recovered}
 	if in.Disk.IsZero() { // a zero fingerprint would match any disk
 		return Introduction{}, ErrMalformed
 	}
