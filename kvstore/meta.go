@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/le"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
@@ -65,7 +66,7 @@ const (
 var errMeta = errors.New("kvstore: malformed checkpoint metadata")
 
 func (m *meta) encode() []byte {
-	le := binary.LittleEndian
+	order := binary.LittleEndian
 	flags := byte(0)
 	if m.atFreezePoint {
 		flags |= metaFreezePoint
@@ -85,84 +86,67 @@ func (m *meta) encode() []byte {
 	const fixedBytes = metaHeader + 3 + metaFenceBytes + metaFloorBytes + metaClockBytes
 	b := append(make([]byte, 0, fixedBytes+len(m.log.Setting)+len(m.contentDigests)*metaDigestBytes), metaVersion, flags)
 	b = append(append(b, m.incarnation[:]...), m.chain[:]...)
-	b = le.AppendUint64(le.AppendUint64(b, m.entries), m.bytes)
-	b = append(le.AppendUint16(b, uint16(len(m.log.Setting))), m.log.Setting...)
+	b = order.AppendUint64(order.AppendUint64(b, m.entries), m.bytes)
+	b = append(order.AppendUint16(b, uint16(len(m.log.Setting))), m.log.Setting...)
 	if !m.log.Fence.IsZero() {
-		b = le.AppendUint32(le.AppendUint64(b, m.log.Fence.Round), uint32(m.log.Fence.Member))
+		b = order.AppendUint32(order.AppendUint64(b, m.log.Fence.Round), uint32(m.log.Fence.Member))
 	}
 	if m.revisionFloor != 0 {
-		b = le.AppendUint64(b, uint64(m.revisionFloor))
+		b = order.AppendUint64(b, uint64(m.revisionFloor))
 	}
 	if m.log.Clock.Time != 0 {
-		b = le.AppendUint64(le.AppendUint64(b, uint64(m.log.Clock.Time)), uint64(m.log.Clock.Elapsed))
+		b = order.AppendUint64(order.AppendUint64(b, uint64(m.log.Clock.Time)), uint64(m.log.Clock.Elapsed))
 	}
 	fitting := (tree.MaxState - len(b) - 1) / metaDigestBytes
 	digests := m.contentDigests[max(0, len(m.contentDigests)-fitting):]
 	b = append(b, byte(len(digests)))
 	for _, digest := range digests {
-		b = append(le.AppendUint64(b, uint64(digest.Instance)), digest.Sum[:]...)
+		b = append(order.AppendUint64(b, uint64(digest.Instance)), digest.Sum[:]...)
 	}
 	return b
 }
 
 func decodeMeta(b []byte) (meta, error) {
-	le := binary.LittleEndian
-	if len(b) < metaHeader+3 {
-		return meta{}, fmt.Errorf("%w: too short (%d bytes)", errMeta, len(b))
+	r := le.Reader{Rest: b}
+	version := r.U8()
+	flags := r.U8()
+	if version != metaVersion || flags&^(metaFreezePoint|metaSetting|metaFence|metaFloor|metaClock) != 0 {
+		return meta{}, fmt.Errorf("%w: unsupported version %d or flags %#x", errMeta, version, flags)
 	}
-	if b[0] != metaVersion || b[1]&^(metaFreezePoint|metaSetting|metaFence|metaFloor|metaClock) != 0 {
-		return meta{}, fmt.Errorf("%w: unsupported version %d or flags %#x", errMeta, b[0], b[1])
+	m := meta{atFreezePoint: flags&metaFreezePoint != 0}
+	copy(m.incarnation[:], r.Take(len(m.incarnation)))
+	copy(m.chain[:], r.Take(len(m.chain)))
+	m.entries = r.U64()
+	m.bytes = r.U64()
+	size := int(r.U16())
+	if flags&metaSetting != 0 {
+		m.log.Setting = append([]byte{}, r.Take(size)...)
 	}
-	m := meta{atFreezePoint: b[1]&metaFreezePoint != 0, incarnation: core.Incarnation(b[2:18]), chain: Chain(b[18:50]),
-		entries: le.Uint64(b[50:]), bytes: le.Uint64(b[58:])}
-	size := int(le.Uint16(b[66:]))
-	rest := b[68:]
-	if size > core.MaxSettingBytes || size >= len(rest) || size > 0 && b[1]&metaSetting == 0 {
-		return meta{}, fmt.Errorf("%w: invalid setting length %d", errMeta, size)
+	if flags&metaFence != 0 {
+		m.log.Fence = core.Ballot{Round: r.U64(), Member: core.MemberID(r.U32())}
 	}
-	if b[1]&metaSetting != 0 {
-		m.log.Setting = append(make([]byte, 0, size), rest[:size]...)
+	if flags&metaFloor != 0 {
+		m.revisionFloor = int64(r.U64())
 	}
-	rest = rest[size:]
-	if b[1]&metaFence != 0 {
-		if len(rest) <= metaFenceBytes {
-			return meta{}, fmt.Errorf("%w: truncated fence", errMeta)
-		}
-		m.log.Fence = core.Ballot{Round: le.Uint64(rest), Member: core.MemberID(le.Uint32(rest[8:]))}
-		if m.log.Fence.IsZero() {
-			return meta{}, fmt.Errorf("%w: the fence is present but zero", errMeta)
-		}
-		rest = rest[metaFenceBytes:]
+	if flags&metaClock != 0 {
+		m.log.Clock = core.LogClock{Time: core.WallTime(r.U64()), Elapsed: time.Duration(r.U64())}
 	}
-	if b[1]&metaFloor != 0 {
-		if len(rest) <= metaFloorBytes {
-			return meta{}, fmt.Errorf("%w: truncated revision floor", errMeta)
-		}
-		m.revisionFloor = int64(le.Uint64(rest))
-		if m.revisionFloor <= 0 {
-			return meta{}, fmt.Errorf("%w: invalid revision floor %d", errMeta, m.revisionFloor)
-		}
-		rest = rest[metaFloorBytes:]
+	for range r.U8() {
+		digest := core.Digest{Instance: core.Instance(r.U64()), Kind: core.DigestContent}
+		copy(digest.Sum[:], r.Take(len(digest.Sum)))
+		m.contentDigests = append(m.contentDigests, digest)
 	}
-	if b[1]&metaClock != 0 {
-		if len(rest) <= metaClockBytes {
-			return meta{}, fmt.Errorf("%w: truncated clock", errMeta)
-		}
-		m.log.Clock = core.LogClock{Time: core.WallTime(le.Uint64(rest)), Elapsed: time.Duration(le.Uint64(rest[8:]))}
-		if m.log.Clock.Time <= 0 || m.log.Clock.Elapsed < 0 {
-			return meta{}, fmt.Errorf("%w: invalid clock (time %d, elapsed %d)",
-				errMeta, m.log.Clock.Time, m.log.Clock.Elapsed)
-		}
-		rest = rest[metaClockBytes:]
-	}
-	count := int(rest[0])
-	rest = rest[1:]
-	if count > keptContentDigests || len(rest) != count*metaDigestBytes {
-		return meta{}, fmt.Errorf("%w: invalid digest list (%d digests in %d bytes)", errMeta, count, len(rest))
-	}
-	for ; count > 0; count-- {
-		m.contentDigests = append(m.contentDigests, core.Digest{Instance: core.Instance(le.Uint64(rest)), Kind: core.DigestContent, Sum: [16]byte(rest[8:24])})
-		rest = rest[metaDigestBytes:]
+	switch {
+	case !r.Done() || size != len(m.log.Setting) || size > core.MaxSettingBytes ||
+		len(m.contentDigests) > keptContentDigests:
+		return meta{}, fmt.Errorf("%w: invalid lengths (a setting of %d bytes and %d digests in %d bytes)",
+			errMeta, size, len(m.contentDigests), len(b))
+	case flags&metaFence != 0 && m.log.Fence.IsZero():
+		return meta{}, fmt.Errorf("%w: the fence is present but zero", errMeta)
+	case flags&metaFloor != 0 && m.revisionFloor <= 0:
+		return meta{}, fmt.Errorf("%w: invalid revision floor %d", errMeta, m.revisionFloor)
+	case flags&metaClock != 0 && (m.log.Clock.Time <= 0 || m.log.Clock.Elapsed < 0):
+		return meta{}, fmt.Errorf("%w: invalid clock (time %d, elapsed %d)", errMeta, m.log.Clock.Time, m.log.Clock.Elapsed)
 	}
 	return m, nil
 }
