@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"hash/fnv"
 	"slices"
+
+	"github.com/openvstorage/arakoon-go/core/le"
 )
 
 // This file defines the identity of a recovered cluster. Recovery gives up the guarantee that
@@ -290,7 +292,7 @@ func (g *Genesis) Matches(incarnation string) bool {
 func appendOrigin(dst []byte, g *Genesis) []byte {
 	dst = append(appendUint64(dst, uint64(g.Start)), byte(len(g.Returning)))
 	for _, name := range g.Returning {
-		dst = appendString(dst, name)
+		dst = le.AppendText(dst, name)
 	}
 	dst = append(dst, byte(len(g.Ancestors)))
 	for _, a := range g.Ancestors {

@@ -3,6 +3,8 @@ package core
 import (
 	"bytes"
 	"slices"
+
+	"github.com/openvstorage/arakoon-go/core/le"
 )
 
 // This file keeps the branches of the log apart. A branch is one sequence of chosen values, and
@@ -256,9 +258,9 @@ func (n *Node) contradictsLog(env *Envelope) bool {
 
 func appendComparison(dst []byte, msg Message) []byte {
 	if m, ok := msg.(*Compare); ok {
-		return appendBool(appendUint64(appendUint64(dst, m.ProcessID), uint64(m.SentAt)), m.Conflict)
+		return le.AppendBool(appendUint64(appendUint64(dst, m.ProcessID), uint64(m.SentAt)), m.Conflict)
 	}
 	m := msg.(*CompareReply)
 	dst = appendUint64(appendUint64(dst, m.ProcessID), uint64(m.SentAt))
-	return appendUint64(appendBool(dst, m.Serving), uint64(m.ConflictFrom))
+	return appendUint64(le.AppendBool(dst, m.Serving), uint64(m.ConflictFrom))
 }

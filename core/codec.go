@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/openvstorage/arakoon-go/core/le"
 )
 
 // MaxEntries is the maximum number of entries in an Entries message.
@@ -48,7 +50,7 @@ func AppendEnvelope(dst []byte, e *Envelope) []byte {
 		dst = appendUint64(dst, uint64(e.Clock))
 	}
 	if e.Msg.Kind().carriesFunctions() {
-		dst = appendString(dst, string(e.Functions))
+		dst = le.AppendText(dst, string(e.Functions))
 	}
 	dst = appendMessage(dst, e.Msg)
 	if e.Version >= trailerSince {
@@ -73,11 +75,11 @@ func appendTrailer(dst []byte, e *Envelope) []byte {
 	case *HeartbeatReply:
 		dst = appendUint64(dst, uint64(e.Lag))
 		if e.Version >= UnverifiedCopySince {
-			dst = appendBool(dst, m.UnverifiedCopy)
+			dst = le.AppendBool(dst, m.UnverifiedCopy)
 		}
 	case *SnapshotChunk:
 		if e.Version >= UnverifiedCopySince {
-			dst = appendBool(dst, m.Unverified)
+			dst = le.AppendBool(dst, m.Unverified)
 		}
 	case *Forward:
 		for k := range m.Updates {
@@ -189,9 +191,9 @@ func appendMessage(dst []byte, msg Message) []byte {
 		dst = appendUint64(appendUint64(appendUint64(dst, uint64(m.First)), uint64(m.Commit)), uint64(m.Last))
 		return appendDigestReports(dst, m.Digests)
 	case *HeartbeatReply:
-		dst = appendBool(appendUint64(appendBallot(dst, m.B), m.Round), m.Granted)
+		dst = le.AppendBool(appendUint64(appendBallot(dst, m.B), m.Round), m.Granted)
 		dst = appendUint64(appendUint64(appendBallot(dst, m.Promised), uint64(m.Last)), uint64(m.Commit))
-		return appendDigests(appendBool(appendBool(appendBool(dst, m.Ready), m.WantsToLead), m.Lags), m.Digests)
+		return appendDigests(le.AppendBool(le.AppendBool(le.AppendBool(dst, m.Ready), m.WantsToLead), m.Lags), m.Digests)
 	case *Fetch:
 		return appendUint64(appendUint64(dst, uint64(m.From)), uint64(m.Through))
 	case *Entries:
@@ -201,8 +203,9 @@ func appendMessage(dst []byte, msg Message) []byte {
 	case *TimeoutNow:
 		return appendUint64(appendBallot(dst, m.B), uint64(m.Commit))
 	case *Report:
-		dst = appendBool(appendBool(appendMemberID(appendUint64(dst, uint64(m.Applied)), m.VoidID), m.Damaged), m.MayLead)
-		return appendDigests(appendString(dst, m.Address), m.Digests)
+		dst = appendMemberID(appendUint64(dst, uint64(m.Applied)), m.VoidID)
+		dst = le.AppendBool(le.AppendBool(dst, m.Damaged), m.MayLead)
+		return appendDigests(le.AppendText(dst, m.Address), m.Digests)
 	case *ReportReply:
 		return appendDigests(appendUint64(dst, uint64(m.Commit)), m.Digests)
 	case *SnapshotOffer, *SnapshotFetch, *SnapshotChunk:
@@ -217,7 +220,7 @@ func appendMessage(dst []byte, msg Message) []byte {
 	case *Compare, *CompareReply:
 		return appendComparison(dst, msg)
 	case *Obsolete:
-		return appendBool(append(dst, m.Successor[:]...), m.HasExtraUpdates)
+		return le.AppendBool(append(dst, m.Successor[:]...), m.HasExtraUpdates)
 	case *Confirm:
 		return appendConfirm(dst, m)
 	case *Confirmed:
@@ -227,7 +230,7 @@ func appendMessage(dst []byte, msg Message) []byte {
 	case *MemberCall:
 		return appendMemberCall(dst, m)
 	case *MemberReply:
-		return appendString(append(appendUint64(dst, m.Call), byte(m.Reason)), string(m.Obstacle))
+		return le.AppendText(append(appendUint64(dst, m.Call), byte(m.Reason)), string(m.Obstacle))
 	case *Forward, *ForwardReply, *ReadIndex, *ReadIndexReply, *Query, *QueryReply:
 		return appendForwarding(dst, msg)
 	case *SpaceReport, *DiscardRequest, *IntactQuery, *IntactReply, *DiscardPermit:
@@ -320,7 +323,7 @@ func decodeMessage(d *decoder, kind MessageKind) Message {
 }
 
 func appendIdentity(dst []byte, m *Identity) []byte {
-	dst = appendUint64(appendBool(dst, m.Blank), m.Voters)
+	dst = appendUint64(le.AppendBool(dst, m.Blank), m.Voters)
 	dst = appendUint64(appendUint64(dst, uint64(m.Adopted)), m.ProcessID)
 	dst = appendUint64(appendBallot(dst, m.Acked.B), uint64(m.Acked.Through))
 	offset := len(dst)
@@ -405,10 +408,3 @@ func (d *decoder) entries(limit uint32) []Entry {
 func (d *decoder) instance() Instance { return Instance(d.U64()) }
 
 func appendUint64(dst []byte, v uint64) []byte { return binary.LittleEndian.AppendUint64(dst, v) }
-
-func appendBool(dst []byte, v bool) []byte {
-	if v {
-		return append(dst, 1)
-	}
-	return append(dst, 0)
-}

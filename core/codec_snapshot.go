@@ -1,6 +1,10 @@
 package core
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+
+	"github.com/openvstorage/arakoon-go/core/le"
+)
 
 // MaxSnapshotChunk is the maximum size of the data in a SnapshotChunk. It is large enough for the
 // largest possible key-value pair.
@@ -16,12 +20,12 @@ func appendSnapshot(dst []byte, msg Message) []byte {
 	switch m := msg.(type) {
 	case *SnapshotOffer:
 		dst = appendUint64(appendUint64(dst, uint64(m.Instance)), uint64(m.Commit))
-		return appendString(dst, m.Follower)
+		return le.AppendText(dst, m.Follower)
 	case *SnapshotFetch:
-		dst = appendValue(appendBool(appendUint64(dst, uint64(m.Instance)), m.Begin), m.After)
-		return appendBool(append(appendUint64(dst, m.Number), m.Ahead), m.Continues)
+		dst = appendValue(le.AppendBool(appendUint64(dst, uint64(m.Instance)), m.Begin), m.After)
+		return le.AppendBool(append(appendUint64(dst, m.Number), m.Ahead), m.Continues)
 	case *SnapshotChunk:
-		dst = appendBool(appendBool(appendBool(appendUint64(dst, uint64(m.Instance)), m.Gone), m.Begin), m.Done)
+		dst = le.AppendBool(le.AppendBool(le.AppendBool(appendUint64(dst, uint64(m.Instance)), m.Gone), m.Begin), m.Done)
 		dst = appendValue(appendValue(binary.LittleEndian.AppendUint32(dst, m.After), m.Manifest), m.Bytes)
 		return appendUint64(dst, m.Number)
 	default:

@@ -39,11 +39,6 @@ func (d *decoder) value() Value {
 	return Value(d.Take(int(n)))
 }
 
-func appendString(dst []byte, s string) []byte {
-	dst = binary.LittleEndian.AppendUint16(dst, uint16(len(s)))
-	return append(dst, s...)
-}
-
 func appendBallot(dst []byte, b Ballot) []byte {
 	dst = binary.LittleEndian.AppendUint64(dst, b.Round)
 	return binary.LittleEndian.AppendUint32(dst, uint32(b.Member))

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/openvstorage/arakoon-go/core/le"
 )
 
 // Voter describes one of the initial voters listed in a Genesis.
@@ -118,7 +120,7 @@ func EncodeGenesis(dst []byte, g *Genesis) []byte {
 	if version > 2 {
 		dst = append(dst, g.Version)
 	}
-	dst = appendString(dst, g.ClusterID)
+	dst = le.AppendText(dst, g.ClusterID)
 	dst = append(dst, g.Cluster[:]...)
 	dst = binary.LittleEndian.AppendUint32(dst, g.Alpha)
 	if version > 3 {
@@ -129,13 +131,13 @@ func EncodeGenesis(dst []byte, g *Genesis) []byte {
 	}
 	dst = append(dst, byte(len(g.Voters)))
 	for _, v := range g.Voters {
-		dst = appendString(dst, v.Name)
+		dst = le.AppendText(dst, v.Name)
 		dst = append(dst, byte(v.Seat))
 		dst = binary.LittleEndian.AppendUint32(dst, uint32(v.Member))
 		dst = append(dst, v.Incarnation[:]...)
-		dst = appendString(dst, v.Datacentre)
+		dst = le.AppendText(dst, v.Datacentre)
 		if version > 1 {
-			dst = appendBool(dst, v.Witness)
+			dst = le.AppendBool(dst, v.Witness)
 		}
 	}
 	if version > 4 {

@@ -3,6 +3,8 @@ package core
 import (
 	"encoding/binary"
 	"hash/crc32"
+
+	"github.com/openvstorage/arakoon-go/core/le"
 )
 
 // Lineage lists the most recent barriers that were chosen, oldest first. A barrier is the
@@ -201,7 +203,7 @@ func DecodeBranch(b []byte) Branch {
 
 func appendBranch(dst []byte, br Branch) []byte {
 	dst = binary.LittleEndian.AppendUint32(appendUint64(dst, uint64(br.Commit)), br.Sum)
-	return appendString(dst, string(br.Lineage))
+	return le.AppendText(dst, string(br.Lineage))
 }
 
 func (d *decoder) branch() Branch {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/openvstorage/arakoon-go/core/le"
 )
 
 // Member describes a voter or learner in the cluster's membership.
@@ -237,8 +239,8 @@ func (v Value) Members() (base Instance, m Membership, err error) {
 func appendMembership(dst []byte, m *Membership) []byte {
 	dst = appendUint64(appendUint64(append(dst, m.Cluster[:]...), uint64(m.Instance)), uint64(m.Epoch))
 	dst = appendMembers(appendMembers(dst, m.Voters), slices.Concat(m.Reservations, m.Learners))
-	dst = appendString(appendString(dst, m.Joining), m.Replaces)
-	dst = appendMember(appendString(appendUint64(dst, uint64(m.Change.From)), m.Change.Removed), m.Change.Added)
+	dst = le.AppendText(le.AppendText(dst, m.Joining), m.Replaces)
+	dst = appendMember(le.AppendText(appendUint64(dst, uint64(m.Change.From)), m.Change.Removed), m.Change.Added)
 	dst = append(appendMemberID(dst, m.LastID), byte(len(m.Retired)))
 	for _, disk := range m.Retired {
 		dst = append(dst, disk[:]...)
@@ -275,8 +277,8 @@ func (m Member) flags() (flags byte) {
 }
 
 func appendMember(dst []byte, m Member) []byte {
-	dst = append(appendMemberID(appendString(dst, m.Name), m.ID), m.Incarnation[:]...)
-	dst = appendString(append(appendString(dst, m.Datacentre), m.flags()), m.Address)
+	dst = append(appendMemberID(le.AppendText(dst, m.Name), m.ID), m.Incarnation[:]...)
+	dst = le.AppendText(append(le.AppendText(dst, m.Datacentre), m.flags()), m.Address)
 	if m.EtcdID != 0 {
 		dst = appendUint64(dst, m.EtcdID)
 	}

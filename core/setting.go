@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/openvstorage/arakoon-go/core/le"
 )
 
 // Setting is the cluster-wide configuration that results from applying the log's control entries in
@@ -230,13 +232,13 @@ func EncodeSetting(dst []byte, s Setting) []byte {
 	}
 	dst = append(appendUint64(dst, uint64(s.Instance)), byte(len(s.Waived)))
 	for _, dc := range s.Waived {
-		dst = appendString(dst, dc)
+		dst = le.AppendText(dst, dc)
 		if version > 2 {
-			dst = appendBool(dst, slices.Contains(s.Provisional, dc))
+			dst = le.AppendBool(dst, slices.Contains(s.Provisional, dc))
 		}
 	}
 	if version > 2 {
-		dst = appendBool(dst, s.Members.Instance != 0)
+		dst = le.AppendBool(dst, s.Members.Instance != 0)
 	}
 	if s.Members.Instance != 0 {
 		dst = appendMembership(dst, &s.Members)
@@ -246,7 +248,7 @@ func EncodeSetting(dst []byte, s Setting) []byte {
 	}
 	if version > 3 {
 		free := MaxSettingBytes - (len(dst) - start) - 2 - len(omittedMarker)
-		dst = appendString(dst, string(s.Lineage.newest(max(1, free/lineageItemBytes))))
+		dst = le.AppendText(dst, string(s.Lineage.newest(max(1, free/lineageItemBytes))))
 	}
 	return dst
 }
@@ -352,7 +354,7 @@ func WaiverValue(w Waiver) Value {
 	if w.Provisional {
 		flags |= 2
 	}
-	return appendString([]byte{KindLocality, waiverVersion, flags}, w.Datacentre)
+	return le.AppendText([]byte{KindLocality, waiverVersion, flags}, w.Datacentre)
 }
 
 // Waiver decodes a value created by WaiverValue. It returns an error if v is of another kind or is

@@ -1,5 +1,6 @@
 // Package le decodes little-endian fields from input that may be corrupt or malicious. It is used
-// for messages, log records and the states of the state-space explorer.
+// for messages, log records and the states of the state-space explorer. It also encodes the fields for
+// which package encoding/binary has no function.
 //
 //	bytes ──> Reader.U32, Take, Text, … ──> fields (check Failed once at the end)
 package le

@@ -270,21 +270,14 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 func (f *incidentFile) encode() []byte {
 	b := append(make([]byte, 4), incidentMagic...)
-	putBool := func(v bool) {
-		b = append(b, 0)
-		if v {
-			b[len(b)-1] = 1
-		}
-	}
-	putText := func(s string) { b = append(binary.LittleEndian.AppendUint16(b, uint16(len(s))), s...) }
-	putBool(f.joins)
-	putText(f.suffix)
+	b = le.AppendBool(b, f.joins)
+	b = le.AppendText(b, f.suffix)
 	b = binary.LittleEndian.AppendUint16(b, uint16(len(f.records)))
 	for _, record := range f.records {
-		putBool(record.acknowledged)
-		putText(string(record.Kind))
-		putText(record.Text)
-		putText(record.ID)
+		b = le.AppendBool(b, record.acknowledged)
+		b = le.AppendText(b, string(record.Kind))
+		b = le.AppendText(b, record.Text)
+		b = le.AppendText(b, record.ID)
 	}
 	b = append(b, make([]byte, disk.SectorSize-len(b)%disk.SectorSize)...)
 	binary.LittleEndian.PutUint32(b, crc32.Checksum(b[4:], castagnoli))

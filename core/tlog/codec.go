@@ -77,10 +77,6 @@ func (f *decoder) hardState() core.HardState {
 
 var endian = binary.LittleEndian
 
-func appendStr(dst []byte, s string) []byte {
-	return append(endian.AppendUint16(dst, uint16(len(s))), s...)
-}
-
 func appendBallot(dst []byte, b core.Ballot) []byte {
 	return endian.AppendUint32(endian.AppendUint64(dst, b.Round), uint32(b.Member))
 }

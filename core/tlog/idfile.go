@@ -9,6 +9,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
+	"github.com/openvstorage/arakoon-go/core/le"
 )
 
 // The ID file records the node that owns a log directory and the number of the newest segment. It
@@ -72,7 +73,7 @@ func (id *idFile) encode() []byte {
 	}
 	b = append(b, id.incarnation[:]...)
 	b = endian.AppendUint64(b, id.newest)
-	b = appendStr(appendStr(b, id.cluster), id.node)
+	b = le.AppendText(le.AppendText(b, id.cluster), id.node)
 	if id.margin {
 		b = append(b, 1)
 	}

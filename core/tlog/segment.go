@@ -10,6 +10,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
+	"github.com/openvstorage/arakoon-go/core/le"
 )
 
 // A segment is a file named NNN.tlog that contains two copies of its header followed by batches.
@@ -180,11 +181,11 @@ func (h *segmentHeader) encode() []byte {
 	b = endian.AppendUint64(b, uint64(h.adopted))
 	b = endian.AppendUint32(b, h.prevCRC)
 	b = append(endian.AppendUint32(b, uint32(len(h.genesis))), h.genesis...)
-	b = appendStr(appendStr(b, h.cluster), h.node)
+	b = le.AppendText(le.AppendText(b, h.cluster), h.node)
 	b = append(b, byte(len(h.prevTable)))
 	b = appendTable(b, h.prevTable)
 	b = h.prevSummary.encode(endian.AppendUint64(b, h.oldest))
-	b = appendStr(b, string(h.setting))
+	b = le.AppendText(b, string(h.setting))
 	if f := h.forgotten; f.present {
 		b = endian.AppendUint64(endian.AppendUint32(b, uint32(f.maxVoidID)), uint64(f.lostAbove))
 	}

@@ -125,11 +125,7 @@ func (v *Verification) Encode() []byte {
 	b := binary.LittleEndian.AppendUint64(nil, uint64(v.At))
 	b = append(b, v.Checksum[:]...)
 	b = appendText(appendText(b, v.Problem), v.LogProblem)
-	var isolated byte
-	if v.Isolated {
-		isolated = 1
-	}
-	return encodeRecord(typeVerification, append(appendPoint(b, v.Intact), isolated))
+	return encodeRecord(typeVerification, le.AppendBool(appendPoint(b, v.Intact), v.Isolated))
 }
 
 // ReadVerification reads the verification record of the full backup at instance i.
@@ -200,7 +196,7 @@ func (r *containerReader) decode(decode func(*le.Reader)) error {
 
 func appendText(b []byte, s string) []byte {
 	s = s[:min(len(s), math.MaxUint16)]
-	return append(binary.LittleEndian.AppendUint16(b, uint16(len(s))), s...)
+	return le.AppendText(b, s)
 }
 
 func readIncarnation(r *le.Reader) (id core.Incarnation) {

@@ -94,11 +94,7 @@ func appendPin(b []byte, p pin) []byte {
 }
 
 func (p *Policy) appendHeader(b []byte) []byte {
-	var off byte
-	if p.off {
-		off = 1
-	}
-	b = binary.LittleEndian.AppendUint64(append(b, off), p.calls)
+	b = binary.LittleEndian.AppendUint64(le.AppendBool(b, p.off), p.calls)
 	b = appendCount(binary.LittleEndian.AppendUint64(b, p.disables), len(p.roles))
 	for _, r := range p.roles {
 		b = appendCount(appendStrings(b, r.name), len(r.permissions))
@@ -130,7 +126,7 @@ func appendCount(b []byte, n int) []byte { return binary.LittleEndian.AppendUint
 
 func appendStrings(b []byte, all ...string) []byte {
 	for _, s := range all {
-		b = append(appendCount(b, len(s)), s...)
+		b = le.AppendText(b, s)
 	}
 	return b
 }

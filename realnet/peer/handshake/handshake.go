@@ -2,7 +2,6 @@ package handshake
 
 import (
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -33,13 +32,14 @@ type Hello struct {
 
 // AppendHello appends the wire encoding of h to dst.
 func AppendHello(dst []byte, h Hello) []byte {
-	return appendFramed(dst, appendString16(appendString16(appendString16([]byte{h.Oldest, h.Newest}, h.Cluster), h.From), h.To))
+	msg := le.AppendText([]byte{h.Oldest, h.Newest}, h.Cluster)
+	return appendFramed(dst, le.AppendText(le.AppendText(msg, h.From), h.To))
 }
 
 // AppendWelcome appends the wire encoding of the response to a hello. A version of 0 refuses the
 // connection for the given reason.
 func AppendWelcome(dst []byte, version byte, reason string) []byte {
-	return appendFramed(dst, appendString16([]byte{version}, reason))
+	return appendFramed(dst, le.AppendText([]byte{version}, reason))
 }
 
 func appendFramed(dst, msg []byte) []byte {
@@ -48,11 +48,6 @@ func appendFramed(dst, msg []byte) []byte {
 	dst = frame.AppendMessage(dst, func(b []byte) []byte { return append(b, msg...) })
 	frame.End(dst, start)
 	return dst
-}
-
-func appendString16(dst []byte, s string) []byte {
-	dst = binary.LittleEndian.AppendUint16(dst, uint16(len(s)))
-	return append(dst, s...)
 }
 
 // DecodeHello decodes a hello message returned by Read.

@@ -76,7 +76,7 @@ func (in *Introduction) Signed(h Hello, cluster, own core.Incarnation) bool {
 
 // AppendIntroduction appends the wire encoding of in to dst.
 func AppendIntroduction(dst []byte, in Introduction) []byte {
-	b := appendString16(slices.Concat([]byte{byte(in.Refusal)}, in.Disk[:], in.Proof[:]), in.Address)
+	b := le.AppendText(slices.Concat([]byte{byte(in.Refusal)}, in.Disk[:], in.Proof[:]), in.Address)
 	if in.Recovered {
 		b = append(b, 1)
 	}
