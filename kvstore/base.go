@@ -7,6 +7,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
@@ -276,12 +277,6 @@ func (b *base) count(prefix string) (int, error) {
 // prefixEnd returns the smallest key that is greater than all keys with the given prefix. The
 // second result is false if no such key exists.
 func prefixEnd(prefix string) (end string, some bool) {
-	n := len(prefix)
-	for n > 0 && prefix[n-1] == 0xff {
-		n--
-	}
-	if n == 0 {
-		return "", false
-	}
-	return prefix[:n-1] + string([]byte{prefix[n-1] + 1}), true
+	_, last := command.PrefixBounds(prefix)
+	return last.Key, last.Some
 }
