@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"path"
+	"slices"
 )
 
 // SectorSize is the size in bytes of the units in which writes reach stable storage.
@@ -92,4 +94,13 @@ func CheckPath(path string) error {
 		return fmt.Errorf("%w: %q", ErrPath, path)
 	}
 	return nil
+}
+
+// Exists reports whether d has a file with the given path. A missing directory is not an error.
+func Exists(d Disk, name string) (bool, error) {
+	names, err := d.List(path.Dir(name))
+	if errors.Is(err, ErrNotExist) {
+		return false, nil
+	}
+	return slices.Contains(names, path.Base(name)), err
 }

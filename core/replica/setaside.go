@@ -96,7 +96,7 @@ func renameMatching(d disk.Disk, dir, suffix string, matches func(name string) b
 func CompleteSetAside(files Files) (suffix string, err error) {
 	d := files.Log
 	intent := path.Join(files.LogDir, intentName)
-	if found, err := hasIntent(d, files.LogDir); !found {
+	if found, err := disk.Exists(d, path.Join(files.LogDir, intentName)); !found {
 		return "", err
 	}
 	lock, err := d.Lock(files.LogDir)
@@ -130,17 +130,9 @@ func CompleteSetAside(files Files) (suffix string, err error) {
 	return record.suffix, nil
 }
 
-func hasIntent(d disk.Disk, dir string) (bool, error) {
-	names, err := d.List(dir)
-	if errors.Is(err, disk.ErrNotExist) {
-		return false, nil
-	}
-	return slices.Contains(names, intentName), err
-}
-
 // refuseIntent returns an error if the files in dir may be partly set aside.
 func refuseIntent(d disk.Disk, dir string) error {
-	found, err := hasIntent(d, dir)
+	found, err := disk.Exists(d, path.Join(dir, intentName))
 	if found {
 		//archcheck:allow advice because many callers wrap the errors of opening files
 		return fmt.Errorf("%s shows that the log and the store are being set aside. Next: start the node, which completes this", path.Join(dir, intentName))

@@ -69,7 +69,7 @@ func BeginConversion(home disk.Disk, offer Offer, restore RestoreOptions) (*Conv
 
 // Converting reports whether a conversion has begun in the data directory, and FinishConversion has not been called.
 // Such a node must not bootstrap a cluster, and its flags may not list all members.
-func Converting(home disk.Disk) (bool, error) { return exists(home, conversionMarker) }
+func Converting(home disk.Disk) (bool, error) { return disk.Exists(home, conversionMarker) }
 
 // FinishConversion makes the node ignore etcd's files from now on. It must be called once the node belongs to a
 // cluster. Otherwise members whose own files are lost later would convert the outdated directories again.

@@ -215,7 +215,7 @@ func (s *conversionSim) serve(m *machine) error {
 	}
 	for _, other := range s.machines {
 		durable := afterPowerLoss(other.home)
-		locked, _ := exists(durable, EtcdDir)
+		locked, _ := disk.Exists(durable, EtcdDir)
 		require.True(s.t, locked && holdsEtcd(durable, DisabledEtcdDir), "%s serves, but etcd can start on %s", m.name, other.name)
 	}
 	m.process = serves

@@ -114,7 +114,7 @@ func workFile(files replica.Files) replica.File {
 func removeWorkFiles(files replica.Files) error {
 	work := workFile(files)
 	for _, f := range []replica.File{{Disk: files.Log, Path: path.Join(files.LogDir, intentTemp)}, work, {Disk: work.Disk, Path: work.Path + ".part"}} {
-		found, err := exists(f.Disk, f.Path)
+		found, err := disk.Exists(f.Disk, f.Path)
 		if found {
 			err = f.Disk.Remove(f.Path)
 		}
@@ -123,14 +123,6 @@ func removeWorkFiles(files replica.Files) error {
 		}
 	}
 	return nil
-}
-
-func exists(d disk.Disk, name string) (bool, error) {
-	names, err := d.List(path.Dir(name))
-	if errors.Is(err, disk.ErrNotExist) {
-		return false, nil
-	}
-	return slices.Contains(names, path.Base(name)), err
 }
 
 // prepare durably writes the intent under its temporary name.
@@ -201,7 +193,7 @@ func (in *intent) complete(files replica.Files, name string, random func([]byte)
 // placeStore durably gives the work file the name of the store file, unless it already has it.
 func placeStore(files replica.Files) error {
 	work := workFile(files)
-	found, err := exists(work.Disk, work.Path)
+	found, err := disk.Exists(work.Disk, work.Path)
 	if found {
 		err = work.Disk.Rename(work.Path, files.Stores[0].Path)
 	}
@@ -219,7 +211,7 @@ func Interrupted(files replica.Files) (bool, error) {
 
 func findIntent(files replica.Files) (string, error) {
 	for _, name := range []string{intentPlacing, intentRenaming} {
-		if found, err := exists(files.Log, path.Join(files.LogDir, name)); found || err != nil {
+		if found, err := disk.Exists(files.Log, path.Join(files.LogDir, name)); found || err != nil {
 			return name, err
 		}
 	}
@@ -239,7 +231,7 @@ func Pending(files replica.Files) (*Result, error) {
 // committedIntent returns the name of the intent file, or "" if there is none. It returns the intent
 // itself only if the recovery has passed its commit point.
 func committedIntent(files replica.Files) (in *intent, name string, err error) {
-	restoring, err := exists(files.Log, path.Join(files.LogDir, intentRestore))
+	restoring, err := disk.Exists(files.Log, path.Join(files.LogDir, intentRestore))
 	if err != nil {
 		return nil, "", err
 	}

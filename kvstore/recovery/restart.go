@@ -20,7 +20,7 @@ func stateFiles(files replica.Files) (found []replica.File, err error) {
 		if f.Path, err = kvstore.CurrentPath(f.Disk, f.Path); err != nil {
 			return nil, err
 		}
-		present, err := exists(f.Disk, f.Path)
+		present, err := disk.Exists(f.Disk, f.Path)
 		if err != nil {
 			return nil, err
 		}
