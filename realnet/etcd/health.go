@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -56,11 +57,7 @@ func (s *Server) watchHealth(_ any, stream grpc.ServerStream) error {
 			sent = current.Status
 			err = stream.SendMsg(current)
 		}
-		select {
-		case <-time.After(healthWatchPeriod):
-		case <-stream.Context().Done():
-			err = stream.Context().Err()
-		}
+		err = cmp.Or(sleep(stream.Context(), healthWatchPeriod), err)
 	}
 	return err
 }

@@ -183,9 +183,7 @@ func (s *Server) repeatMemberRequest(ctx context.Context, request core.MemberReq
 			return memberError(refused)
 		}
 		// Any other error is temporary or ends the call, and an earlier repetition may still take effect.
-		select {
-		case <-time.After(memberPollInterval):
-		case <-ctx.Done():
+		if sleep(ctx, memberPollInterval) != nil {
 			return errOutcomeUnknown
 		}
 	}

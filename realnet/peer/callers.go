@@ -79,7 +79,7 @@ func (p *Peer) duplicates() string {
 // watchDuplicates periodically logs a warning if two processes use the same peer name, because only
 // one of them receives responses.
 func (t *Transport) watchDuplicates() {
-	for t.sleep(time.Second) {
+	for sleep(t.ctx, time.Second) {
 		for _, p := range t.Peers() {
 			if both := p.duplicates(); both != "" {
 				p.warnings.Warn(p.duplicateCause, "addresses", both, "next", "stop the process that should not be running")

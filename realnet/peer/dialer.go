@@ -188,7 +188,7 @@ func (p *Peer) logFailure(c guard.Cause, err error) {
 // backOff sleeps for a random time between d/2 and d, or until dialNow is called. It first sleeps
 // for a fixed minimum time, because an unauthenticated client can trigger dialNow.
 func (p *Peer) backOff(source route.Origin, jitter *rand.Rand, d time.Duration) {
-	if !p.t.sleep(reconnectFirst / 2) {
+	if !sleep(p.t.ctx, reconnectFirst/2) {
 		return
 	}
 	timer := time.NewTimer(d/2 + time.Duration(jitter.Int64N(int64(d/2+1))))

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"context"
 	"net"
 	"sync/atomic"
 	"time"
@@ -90,7 +91,7 @@ func (t *Transport) readUnproven(in *incoming, fr *frame.Reader) error {
 			continue // like the pieces of an oversized frame, fragments only wait for their turn
 		}
 		frames++
-		if frames > unprovenBurst && !t.sleep(unprovenPause) {
+		if frames > unprovenBurst && !sleep(t.ctx, unprovenPause) {
 			return net.ErrClosed
 		}
 	}
@@ -102,7 +103,7 @@ func (t *Transport) waitTurn(in *incoming) bool {
 	select {
 	case t.unprovenSem <- struct{}{}:
 		defer func() { <-t.unprovenSem }()
-		return t.sleep(unprovenDelay)
+		return sleep(t.ctx, unprovenDelay)
 	case <-in.evicted:
 	case <-t.ctx.Done():
 	}
@@ -122,12 +123,12 @@ func (t *Transport) deliverFirst(in *incoming, fr *frame.Reader) error {
 	return nil
 }
 
-// sleep waits for d. It returns false if the transport is closed first.
-func (t *Transport) sleep(d time.Duration) bool {
+// sleep waits for d. It returns false if ctx is done first.
+func sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-time.After(d):
 		return true
-	case <-t.ctx.Done():
+	case <-ctx.Done():
 		return false
 	}
 }

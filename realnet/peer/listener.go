@@ -34,10 +34,7 @@ func (t *Transport) accept(l net.Listener) {
 			}
 			t.warnings.Warn("cannot accept a peer connection", "reason", err)
 			// Back off before retrying, because the process may be out of file descriptors.
-			select {
-			case <-time.After(reconnectFirst):
-			case <-t.ctx.Done():
-			}
+			sleep(t.ctx, reconnectFirst)
 			continue
 		}
 		in := t.admit(conn)

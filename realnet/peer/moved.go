@@ -34,9 +34,7 @@ func (p *Peer) serveWatched(l *link) error {
 // round-trip time.
 func (p *Peer) watchAddresses(ctx context.Context, l *link) error {
 	for {
-		select {
-		case <-time.After(movePeriod):
-		case <-ctx.Done():
+		if !sleep(ctx, movePeriod) {
 			return nil
 		}
 		if guard.Socket(l.conn) == nil {
