@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -190,9 +191,7 @@ func (s Setting) with(i Instance, v Value) (Setting, error) {
 // String formats the setting for status output and logs.
 func (s Setting) String() string {
 	waived := strings.Join(s.Waived, " ")
-	if waived == "" {
-		waived = "nothing"
-	}
+	waived = cmp.Or(waived, "nothing")
 	if s.Version != 0 {
 		waived += fmt.Sprintf(", version %d since instance %d", s.Version, s.Since)
 	}

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 )
@@ -67,10 +68,7 @@ func (e *NewerError) Error() string {
 
 // maxVersion returns the highest protocol version that this node supports.
 func (c *Config) maxVersion() byte {
-	if c.MaxVersion == 0 {
-		return Version
-	}
-	return c.MaxVersion
+	return cmp.Or(c.MaxVersion, Version)
 }
 
 // MaxVersion returns the highest protocol version that this node supports.

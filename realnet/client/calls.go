@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"slices"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
@@ -105,14 +106,10 @@ func callsFunction(u command.Update) bool {
 	case command.UserFunction:
 		return true
 	case command.Sequence:
-		for _, step := range u.Updates {
-			if callsFunction(step) {
-				return true
-			}
-		}
+		return slices.ContainsFunc(u.Updates, callsFunction)
 	default:
+		return false
 	}
-	return false
 }
 
 // Get returns the value of key. It returns [ErrNotFound] if the key does not exist.

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"log/slog"
 	"slices"
 
@@ -90,10 +91,7 @@ func (n *Node) AdminHost() string {
 	if n.AdminIP == "" && sharesPort && len(n.IPs) > 0 {
 		return address.Dialable(n.IPs)[0] // a node with etcd's flags has one port for all three
 	}
-	if n.AdminIP == "" {
-		return "127.0.0.1"
-	}
-	return n.AdminIP
+	return cmp.Or(n.AdminIP, "127.0.0.1")
 }
 
 // Address returns the node's addresses and ports as the log records them.

@@ -3,6 +3,7 @@ package osdisk
 import (
 	"errors"
 	"io/fs"
+	"maps"
 	"os"
 	"sync"
 )
@@ -69,11 +70,7 @@ func (p *openFiles) remove(path string, unlink func(path string) error) error {
 
 // forget stops tracking all open files with the given path. The caller must hold p.mu.
 func (p *openFiles) forget(path string) {
-	for f, at := range p.paths {
-		if at == path {
-			delete(p.paths, f)
-		}
-	}
+	maps.DeleteFunc(p.paths, func(_ *os.File, at string) bool { return at == path })
 }
 
 // detached reports whether the tracked path of f no longer refers to f.

@@ -1,6 +1,7 @@
 package osdisk
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -228,11 +229,7 @@ func SyncDirectory(dir string) error {
 	if err != nil {
 		return err
 	}
-	err = f.Sync()
-	if err2 := f.Close(); err == nil {
-		err = err2
-	}
-	return err
+	return cmp.Or(f.Sync(), f.Close())
 }
 
 // minFreeInodes is the number of free inodes below which the disk is considered full. Without

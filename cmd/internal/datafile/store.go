@@ -1,6 +1,7 @@
 package datafile
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -34,9 +35,7 @@ func OpenStore(a *term.App, args []string, node string) (Store, error) {
 			return Store{}, term.UsageErrorf("%s is a directory: pass the store file NODE.db", args[0])
 		}
 		dir, name = filepath.Split(args[0])
-		if dir == "" {
-			dir = "."
-		}
+		dir = cmp.Or(dir, ".")
 	case len(args) == 1 || node == "" || connect.ConfigPath(a) == "":
 		return Store{}, term.UsageErrorf("specify one store: pass either its file, or --config FILE and --node NAME")
 	default:

@@ -178,9 +178,7 @@ const selfEnv = "ARAKOON_CHILD=1"
 
 // dev runs a local cluster until ctx is cancelled.
 func dev(ctx context.Context, a *term.App, o devOptions) (err error) {
-	if o.dir == "" {
-		o.dir = filepath.Join(os.TempDir(), "arakoon-dev")
-	}
+	o.dir = cmp.Or(o.dir, filepath.Join(os.TempDir(), "arakoon-dev"))
 	dirLabel := "data directory:"
 	if _, err := os.Stat(filepath.Join(o.dir, "cluster.ini")); err == nil {
 		dirLabel = "reusing data directory:"

@@ -4,6 +4,7 @@
 package tlssetup
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -97,9 +98,7 @@ func checkNoTLS(f *config.File, cfg *config.Config) error {
 }
 
 func create(file string, o Options) (*authority.Authority, error) {
-	if o.Dir == "" {
-		o.Dir = DefaultDir(file)
-	}
+	o.Dir = cmp.Or(o.Dir, DefaultDir(file))
 	if o.Expiry.IsZero() {
 		o.Expiry = ExpiryAfter(authority.DefaultDays)
 	}
