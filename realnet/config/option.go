@@ -18,11 +18,6 @@ const (
 	SectionNursery                    // [nursery]
 )
 
-var sectionKindNames = [...]string{"[global]", "node section", "log section", "batch section", "[nursery]"}
-
-// String returns the name of the section kind as it appears in the documentation.
-func (p SectionKind) String() string { return sectionKindNames[p] }
-
 // Type is the type of an option's value.
 type Type uint8
 
@@ -37,11 +32,6 @@ const (
 	TypeDuration // a number of seconds, or a duration such as 500ms, 30s, 5m or 1h
 )
 
-var typeNames = [...]string{"int", "float", "bool", "string", "list", "size", "duration"}
-
-// String returns the name of the type as it appears in the documentation.
-func (t Type) String() string { return typeNames[t] }
-
 // Effect indicates whether this server honours an option.
 type Effect uint8
 
@@ -54,11 +44,6 @@ const (
 	// Tools options are read only by clients or by Arakoon's management scripts.
 	Tools
 )
-
-var effectNames = [...]string{"honoured", "ignored", "tools only"}
-
-// String returns the name of the effect as it appears in the documentation.
-func (e Effect) String() string { return effectNames[e] }
 
 // An Option describes one configuration option.
 type Option struct {

@@ -141,3 +141,18 @@ func row(o *Option) string {
 	}
 	return fmt.Sprintf("| %s | %s | %s | %s | %s |\n", key, o.Type, o.Default, o.Effect, o.Description)
 }
+
+var sectionKindNames = [...]string{"[global]", "node section", "log section", "batch section", "[nursery]"}
+
+// String returns the name of the section kind as it appears in the documentation.
+func (p SectionKind) String() string { return sectionKindNames[p] }
+
+var typeNames = [...]string{"int", "float", "bool", "string", "list", "size", "duration"}
+
+// String returns the name of the type as it appears in the documentation.
+func (t Type) String() string { return typeNames[t] }
+
+var effectNames = [...]string{"honoured", "ignored", "tools only"}
+
+// String returns the name of the effect as it appears in the documentation.
+func (e Effect) String() string { return effectNames[e] }
