@@ -135,7 +135,7 @@ func startUnlimitedEtcd(t *testing.T) cluster {
 // peakMemory returns the highest peak resident memory of any member, in bytes.
 func peakMemory(t *testing.T, c cluster) (peak int64) {
 	for _, pid := range c.PIDs() {
-		_, most, err := localcluster.Memory(pid)
+		_, most, err := harness.Memory(pid)
 		assert.NoError(t, err)
 		peak = max(peak, most)
 	}

@@ -26,7 +26,6 @@ import (
 
 	"github.com/openvstorage/arakoon-go/cmd/e2e/internal/etcdcluster"
 	"github.com/openvstorage/arakoon-go/cmd/e2e/internal/harness"
-	"github.com/openvstorage/arakoon-go/cmd/internal/localcluster"
 )
 
 func dialForRestore(t *testing.T, endpoints ...string) *clientv3.Client {
@@ -239,7 +238,7 @@ func peakMemoryOf(t *testing.T, c *harness.Operator, args ...string) (out string
 	cmd := exec.Command(c.Binary, append([]string{"--config", c.ConfigPath()}, args...)...)
 	p := harness.StartProcess(t, cmd, filepath.Join(harness.Dir(t), "output"))
 	for p.Running() == nil {
-		if _, most, err := localcluster.Memory(p.PID()); err == nil {
+		if _, most, err := harness.Memory(p.PID()); err == nil {
 			peak = most
 		}
 		time.Sleep(5 * time.Millisecond)

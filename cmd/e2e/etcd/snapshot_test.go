@@ -24,7 +24,6 @@ import (
 
 	"github.com/openvstorage/arakoon-go/cmd/e2e/internal/etcdcluster"
 	"github.com/openvstorage/arakoon-go/cmd/e2e/internal/harness"
-	"github.com/openvstorage/arakoon-go/cmd/internal/localcluster"
 )
 
 const (
@@ -213,12 +212,12 @@ func TestLargeSnapshotNeedsLittleMemory(t *testing.T) {
 			c.StopNodes(soleNode)
 			c.StartNodes(soleNode)
 			c.WaitHealthy()
-			before, _, err := localcluster.Memory(c.PID(soleNode))
+			before, _, err := harness.Memory(c.PID(soleNode))
 			require.NoError(t, err)
 			began := time.Now()
 			path := mustSave(t, c, soleNode)
 			took := time.Since(began)
-			_, peak, err := localcluster.Memory(c.PID(soleNode))
+			_, peak, err := harness.Memory(c.PID(soleNode))
 			require.NoError(t, err)
 			info, err := os.Stat(path)
 			require.NoError(t, err)

@@ -64,11 +64,11 @@ func testBackupAndRestore(t *testing.T, keys rawload.Keys) {
 	t.Logf("the store holds %d MB in a file of %d MB, and the disk copies and syncs %.0f MB/s", size/1e6, diskUse(t, c.Dir(), "*.db")/1e6, copyRate)
 
 	startNodes(t, c)
-	before, _, err := localcluster.Memory(c.PID(node))
+	before, _, err := harness.Memory(c.PID(node))
 	require.NoError(t, err)
 	file := filepath.Join(dir, "backup")
 	elapsed, memory := timeCommand(t, c, "backup", "create", file)
-	_, peak, err := localcluster.Memory(c.PID(node))
+	_, peak, err := harness.Memory(c.PID(node))
 	require.NoError(t, err)
 	harness.LogAtLeast(t, "backup in MB/s", float64(size)/1e6/elapsed.Seconds(), target)
 	harness.LogAtMost(t, "additional memory of the node and the command in MiB", (peak-before+memory)>>20, targetBackupMemoryMiB)

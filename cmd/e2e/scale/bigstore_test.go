@@ -58,7 +58,7 @@ func TestBigStoreIsServedByOneNode(t *testing.T) {
 	rate := fill(t, s.cluster, s.keys)
 
 	t.Run("fill", func(t *testing.T) {
-		_, peak, err := localcluster.Memory(s.cluster.PID(s.node))
+		_, peak, err := harness.Memory(s.cluster.PID(s.node))
 		require.NoError(t, err)
 		t.Logf("wrote %.0f keys/s", rate)
 		harness.LogAtMost(t, "peak memory in MiB", peak>>20, targetMemoryMiB)
@@ -147,7 +147,7 @@ func sampleMemory(t *testing.T, pid int) (stop func() int64) {
 	var peak int64
 	stopSampling := background(t, func(ctx context.Context) error {
 		for {
-			resident, _, err := localcluster.Memory(pid)
+			resident, _, err := harness.Memory(pid)
 			if err != nil {
 				return err
 			}
@@ -296,7 +296,7 @@ func TestBigStoreIsUpdatedByThreeNodes(t *testing.T) {
 }
 
 func TestMemoryOfAProcessIsReported(t *testing.T) {
-	resident, peak, err := localcluster.Memory(os.Getpid())
+	resident, peak, err := harness.Memory(os.Getpid())
 	require.NoError(t, err)
 	require.Positive(t, resident)
 	require.GreaterOrEqual(t, peak, resident)

@@ -14,7 +14,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/cmd/e2e/internal/harness"
-	"github.com/openvstorage/arakoon-go/cmd/internal/localcluster"
 )
 
 // requireSpaceFor skips the test unless the temporary directory has enough free space for a
@@ -33,7 +32,7 @@ func requireSpaceFor(t *testing.T, keys int) {
 // diskUse returns the total size in bytes of the files below dir whose names match pattern.
 func diskUse(t *testing.T, dir, pattern string) int64 {
 	t.Helper()
-	size, err := localcluster.DiskUse(dir, pattern)
+	size, err := harness.DiskUse(dir, pattern)
 	require.NoError(t, err)
 	return size
 }

@@ -16,7 +16,6 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/e2e/internal/harness"
 	"github.com/openvstorage/arakoon-go/cmd/e2e/internal/svg"
 	"github.com/openvstorage/arakoon-go/cmd/internal/load"
-	"github.com/openvstorage/arakoon-go/cmd/internal/localcluster"
 )
 
 // growthClients is the number of clients whose latency is measured. It is low, so that requests rarely queue.
@@ -80,7 +79,7 @@ func (k *kubeCluster) measure(t *testing.T, size int64) stage {
 	updates := k.pods.StartUpdates(ctx, k.conns, 1, lightRate)
 	s.Pages = latencyOf("pages", k.pods.StartLists(ctx, k.conns, 0))
 	finish(t, "updates beside the pages", updates)
-	_, peak, err := localcluster.Memory(k.PID(k.Names()[0]))
+	_, peak, err := harness.Memory(k.PID(k.Names()[0]))
 	require.NoError(t, err)
 	s.MemoryMiB = float64(peak >> 20)
 

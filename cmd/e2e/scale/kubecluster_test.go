@@ -128,7 +128,7 @@ func (k *kubeCluster) recordMemory(t *testing.T) {
 	t.Helper()
 	require.NoError(t, k.Failed())
 	for _, node := range k.Names() {
-		_, peak, err := localcluster.Memory(k.PID(node))
+		_, peak, err := harness.Memory(k.PID(node))
 		require.NoError(t, err)
 		assert.LessOrEqual(t, peak, int64(nodeMemory), "peak resident memory of %s", node)
 		k.peakMemory = max(k.peakMemory, peak)
@@ -151,8 +151,8 @@ func (k *kubeCluster) printProgress(ctx context.Context, t *testing.T) error {
 			float64(written-before)/1e6/time.Since(printed).Seconds(), gigabytes(k.pods.LiveBytes()), gigabytes(min(k.pods.HistoryBytes(), maxHistory)))
 		printed = time.Now()
 		for _, node := range k.Names() {
-			resident, _, _ := localcluster.Memory(k.PID(node)) // A stopped node uses no memory.
-			page, _ := k.Brief(ctx, node)                      // Nor has it a status.
+			resident, _, _ := harness.Memory(k.PID(node)) // A stopped node uses no memory.
+			page, _ := k.Brief(ctx, node)                 // Nor has it a status.
 			line += fmt.Sprintf(" | %s: %d MiB, file %s, log %s", page.Role, resident>>20, gigabytes(k.fileBytes(node)), gigabytes(page.Log.SizeBytes))
 			for _, job := range page.Jobs {
 				line += ", " + job.Job

@@ -199,10 +199,10 @@ func samplePeakUsage(ctx context.Context, cluster *localcluster.Cluster) (stop f
 			// The configuration is read once per sample, because some attacks remove a node from it.
 			for _, node := range cluster.Config().Nodes {
 				// Errors are expected, because nodes are killed and files are deleted.
-				if _, memory, err := localcluster.Memory(cluster.PID(node.Name)); err == nil {
+				if _, memory, err := harness.Memory(cluster.PID(node.Name)); err == nil {
 					peak.memory = max(peak.memory, memory)
 				}
-				if disk, err := localcluster.DiskUse(node.Home, "*"); err == nil {
+				if disk, err := harness.DiskUse(node.Home, "*"); err == nil {
 					peak.disk = max(peak.disk, disk)
 				}
 			}

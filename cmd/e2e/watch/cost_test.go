@@ -60,7 +60,7 @@ func (c *costCluster) measureIdleWatchers(t *testing.T) {
 	usage := func() (memory int64, cpu time.Duration) {
 		before := harness.CPUTime(pid)
 		time.Sleep(period)
-		memory, _, err := localcluster.Memory(pid)
+		memory, _, err := harness.Memory(pid)
 		require.NoError(t, err)
 		return memory, harness.CPUTime(pid) - before
 	}

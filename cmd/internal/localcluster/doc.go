@@ -21,5 +21,4 @@
 //	proc_linux.go, proc_other.go  killing the children when the parent exits
 //	status.go                     querying the nodes, and waiting for a state
 //	etcd.go                       enabling the etcd API
-//	usage.go                      memory and disk usage
 package localcluster

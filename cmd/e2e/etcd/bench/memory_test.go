@@ -24,7 +24,7 @@ const memoryTarget = 2.0
 // BenchmarkMemory measures the resident memory of nodes without a memory limit, directly after 150,000
 // puts of 4 KiB. Each cluster is a sub-benchmark, and runs alone.
 func BenchmarkMemory(b *testing.B) {
-	if _, _, err := localcluster.Memory(os.Getpid()); err != nil {
+	if _, _, err := harness.Memory(os.Getpid()); err != nil {
 		harness.Skip(b, "this benchmark needs /proc: %v", err)
 	}
 	harness.RequireSpace(b, 6e9)
@@ -78,7 +78,7 @@ func memoryAfterPuts(b *testing.B, c *cluster, endpoints []string) float64 {
 
 	var resident, peak float64
 	for _, pid := range c.pids {
-		now, most, err := localcluster.Memory(pid)
+		now, most, err := harness.Memory(pid)
 		require.NoError(b, err)
 		resident = max(resident, float64(now)/1e6)
 		peak = max(peak, float64(most)/1e6)

@@ -60,5 +60,6 @@
 //	install.go, installers.go   installing programs on first use
 //	process.go, s3.go           running a third-party server, such as SeaweedFS for S3
 //	measure.go, profile.go      CPU time, medians and profiles
+//	usage.go                    the memory of a process and the size of its files
 //	results.go                  logging results and writing them to files
 package harness
