@@ -71,7 +71,7 @@ func startCluster(t *testing.T, location string, opts localcluster.Options) *clu
 	c.StartNodes(c.Names()...)
 	ctx, cancel := context.WithTimeout(t.Context(), c.Timeout)
 	defer cancel()
-	require.NoError(t, c.EnableEtcd(ctx))
+	require.NoError(t, harness.EnableEtcd(ctx, c.Cluster))
 	c.WaitHealthy()
 	c.MustRun("user", "add", "admin")
 	c.MustRun("user", "add", "guest")

@@ -130,7 +130,7 @@ func (c arakoonCluster) startAll(ctx context.Context) error {
 	if _, err := harness.Up(ctx, c.nodes); err != nil {
 		return err
 	}
-	if err := c.nodes.EnableEtcd(ctx); err != nil {
+	if err := harness.EnableEtcd(ctx, c.nodes); err != nil {
 		return fmt.Errorf("enabling the etcd key space: %w", err)
 	}
 	for i := range c.nodes.Names() {
@@ -143,7 +143,7 @@ func (c arakoonCluster) startAll(ctx context.Context) error {
 
 func (c arakoonCluster) waitReady(ctx context.Context, i int) error {
 	name := c.nodes.Names()[i]
-	if err := harness.Poll(ctx, harness.Timeout, func() error { return c.nodes.Ready(ctx, name) }); err != nil {
+	if err := harness.Poll(ctx, harness.Timeout, func() error { return harness.Ready(ctx, c.nodes, name) }); err != nil {
 		return fmt.Errorf("node %s is not ready: %w", name, err)
 	}
 	return nil

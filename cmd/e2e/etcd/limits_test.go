@@ -90,7 +90,7 @@ func TestRaisedLimitsRefuseLongTransactionsUntilTheUpgradeIsComplete(t *testing.
 	previous := harness.BinaryAt(t, harness.SecondRelease)
 	u := upgrade{arakoonCluster: startArakoon(t, localcluster.Options{Binary: previous, Lease: limitsPeriod})}
 	for _, setting := range raisedLimits {
-		require.NoError(t, u.nodes.Set(setting))
+		require.NoError(t, harness.SetGlobal(u.nodes, setting))
 	}
 	restart := func(i int) {
 		require.NoError(t, u.nodes.Stop(u.name(i)))

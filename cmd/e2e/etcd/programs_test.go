@@ -150,7 +150,8 @@ func (s security) configureArakoon(t *testing.T) *harness.Operator {
 	t.Helper()
 	c := harness.NewEtcdCluster(t, harness.EtcdOptions{Plaintext: !s.tls})
 	if s.tokenTTL != 0 {
-		require.NoError(t, c.Set(localcluster.Setting{Key: "etcd_auth_token_ttl", Value: fmt.Sprint(s.tokenTTL.Seconds())}))
+		setting := localcluster.Setting{Key: "etcd_auth_token_ttl", Value: fmt.Sprint(s.tokenTTL.Seconds())}
+		require.NoError(t, harness.SetGlobal(c.Cluster, setting))
 	}
 	return c
 }

@@ -162,7 +162,7 @@ func (r faultRound) loseDisk(t *testing.T) {
 func (r faultRound) replaceMember(t *testing.T) {
 	if r.number == 0 {
 		incarnation := r.status(t, r.master).Cluster
-		require.NoError(t, r.nodes.Set(localcluster.Setting{Key: "cluster_incarnation", Value: incarnation}))
+		require.NoError(t, harness.SetGlobal(r.nodes, localcluster.Setting{Key: "cluster_incarnation", Value: incarnation}))
 	}
 	oldName := r.name(r.victim())
 	newName := fmt.Sprint("new_", r.number)
@@ -172,7 +172,7 @@ func (r faultRound) replaceMember(t *testing.T) {
 	r.status(t, clusterSize) // The command needs a response from the new node.
 	r.command(t, "member", "replace", oldName, newName)
 	require.NoError(t, r.nodes.Kill(oldName))
-	require.NoError(t, r.nodes.Drop(oldName))
+	require.NoError(t, harness.DropNode(r.nodes, oldName))
 	r.waitAllVote(t)
 
 	require.NoError(t, r.nodes.Stop(newName))

@@ -31,7 +31,8 @@ func TestUpgradeKeepsTheRightsOfEveryUser(t *testing.T) {
 	// A cluster that admits the user anonymous cannot have an initial admin.
 	require.NoError(t, c.Edit(func(text string) string { return substitute(t, text, "\ninitial_admin", "\n# initial_admin") }))
 	admitClientsWithoutCertificate(t, c)
-	require.NoError(t, c.Set(localcluster.Setting{Key: "etcd_auth_token_ttl", Value: "3600"}))
+	setting := localcluster.Setting{Key: "etcd_auth_token_ttl", Value: "3600"}
+	require.NoError(t, harness.SetGlobal(c.Cluster, setting))
 	c.StartNodes(c.Names()...)
 	c.WaitHealthy()
 	principals := addPrincipals(t, c)

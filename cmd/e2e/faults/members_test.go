@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/openvstorage/arakoon-go/cmd/e2e/internal/harness"
 	"github.com/openvstorage/arakoon-go/cmd/internal/localcluster"
 )
 
@@ -81,7 +82,7 @@ func TestMembershipChangesKeepClusterAvailable(t *testing.T) {
 				s.startLoad(t, workloadOptions{config: s.cluster.ClientConfig(), clients: 16, timeout: longTimeout})
 				page, err := s.cluster.Brief(t.Context(), s.master(t))
 				require.NoError(t, err)
-				require.NoError(t, s.cluster.Set(localcluster.Setting{Key: "cluster_incarnation", Value: page.Cluster}))
+				require.NoError(t, harness.SetGlobal(s.cluster, localcluster.Setting{Key: "cluster_incarnation", Value: page.Cluster}))
 
 				var gaps []time.Duration
 				for _, change := range test.changes {
@@ -120,7 +121,7 @@ func (s *scenario) changeMembers(t *testing.T, change memberChange, datacentre s
 	if change.remove != "" {
 		s.load.stoppedNodes.Store(change.remove, true)
 		require.NoError(t, s.cluster.Kill(change.remove))
-		require.NoError(t, s.cluster.Drop(change.remove))
+		require.NoError(t, harness.DropNode(s.cluster, change.remove))
 	}
 	waitAck(t, s.load.Acks.Next())
 	gap := s.load.Acks.LongestGap(time.Now())

@@ -46,7 +46,7 @@ func (s *scenario) command(t *testing.T, args ...string) []byte {
 // waitReady waits until the readiness endpoint of a node reports success.
 func (s *scenario) waitReady(t *testing.T, name string) {
 	t.Helper()
-	s.waitFor(t, name+" to become ready", func() error { return s.cluster.Ready(t.Context(), name) })
+	s.waitFor(t, name+" to become ready", func() error { return harness.Ready(t.Context(), s.cluster, name) })
 }
 
 // waitNodeHealth waits until "arakoon node health" succeeds for all nodes in a row.

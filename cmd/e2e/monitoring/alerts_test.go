@@ -131,7 +131,7 @@ func rollingRestart(c *target) error {
 		if err := errors.Join(c.Stop(name), c.Start(name)); err != nil {
 			return err
 		}
-		if err := c.poll(func() error { return c.Ready(c.ctx, name) }); err != nil {
+		if err := c.poll(func() error { return harness.Ready(c.ctx, c.Cluster, name) }); err != nil {
 			return fmt.Errorf("%s did not become ready: %w", name, err)
 		}
 	}

@@ -167,13 +167,13 @@ func promoteDeadLearner(t *testing.T, c *target) {
 	)
 	status, err := c.Brief(c.ctx, firstNode)
 	require.NoError(t, err)
-	require.NoError(t, c.Set(localcluster.Setting{Key: "cluster_incarnation", Value: status.Cluster}))
+	require.NoError(t, harness.SetGlobal(c.Cluster, localcluster.Setting{Key: "cluster_incarnation", Value: status.Cluster}))
 	require.NoError(t, c.Add(learner, ""))
 	require.NoError(t, c.Start(learner))
 	require.NoError(t, c.arakoon("member", "add", "--learner", learner))
 	t.Cleanup(func() {
 		assert.NoError(t, c.arakoon("member", "remove", learner))
-		assert.NoError(t, c.Drop(learner))
+		assert.NoError(t, harness.DropNode(c.Cluster, learner))
 	})
 
 	require.NoError(t, c.Kill(learner))

@@ -90,7 +90,7 @@ func (c *target) poll(check func() error) error { return harness.Poll(c.ctx, har
 // it moves that role to another node.
 func (c *target) settle() error {
 	for _, name := range []string{firstNode, secondNode, victim} {
-		if err := c.Ready(c.ctx, name); err != nil {
+		if err := harness.Ready(c.ctx, c.Cluster, name); err != nil {
 			return err
 		}
 	}

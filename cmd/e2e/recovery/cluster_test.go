@@ -73,11 +73,11 @@ func (c *cluster) bootstrap() {
 	c.StartNodes(c.Names()...)
 	ctx, cancel := context.WithTimeout(c.t.Context(), c.Timeout)
 	defer cancel()
-	require.NoError(c.t, c.EnableEtcd(ctx))
+	require.NoError(c.t, harness.EnableEtcd(ctx, c.Cluster))
 	c.set("plain", "1")
 	c.put("/registry/pod", "1")
 	c.WaitHealthy()
-	require.NoError(c.t, c.Set(setting("cluster_incarnation", c.BriefStatus(node0).Cluster)))
+	require.NoError(c.t, harness.SetGlobal(c.Cluster, setting("cluster_incarnation", c.BriefStatus(node0).Cluster)))
 }
 
 // forEachSize runs a parallel subtest for each number of nodes.

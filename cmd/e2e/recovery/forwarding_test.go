@@ -48,7 +48,7 @@ func TestPartlyPartitionedFollowerIsNotReady(t *testing.T) {
 		log, err := os.ReadFile(filepath.Join(filepath.Dir(c.Dir()), node2+".log"))
 		require.NoError(t, err)
 		require.Contains(t, string(log), symptom+" "+node1)
-		c.WaitFor("readiness without any update", func(ctx context.Context) error { return c.Ready(ctx, node2) })
+		c.WaitFor("readiness without any update", func(ctx context.Context) error { return harness.Ready(ctx, c.Cluster, node2) })
 		require.NoError(t, put())
 	})
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/openvstorage/arakoon-go/cmd/e2e/internal/harness"
 	"github.com/openvstorage/arakoon-go/realnet/server/admin"
 )
 
@@ -45,7 +46,7 @@ func TestOldMajorityThatReturnsDoesNotServeOldData(t *testing.T) {
 	old := c.otherMachines()
 	for node, disk := range c.loseDisks(node1, node2) {
 		old.insertDisk(node, disk)
-		require.NoError(t, c.Drop(node))
+		require.NoError(t, harness.DropNode(c.Cluster, node))
 	}
 	replacements := []string{node3, node4}
 	for _, node := range replacements {

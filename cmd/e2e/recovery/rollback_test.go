@@ -220,7 +220,7 @@ func (c *cluster) replaceVoter(old, replacement string) {
 	c.BriefStatus(replacement)
 	c.MustRun("member", "replace", old, replacement)
 	c.StopNodes(old)
-	require.NoError(c.t, c.Drop(old))
+	require.NoError(c.t, harness.DropNode(c.Cluster, old))
 	c.WaitHealthy()
 }
 

@@ -309,7 +309,7 @@ func (k *kubeCluster) testMassDeletion(t *testing.T) {
 	harness.LogAtMost(t, "longest pause of the updates", finish(t, "updates", updates).Stall, targetPause)
 	t.Logf("requests were refused and repeated %d times because %s was throttled", refusals.Load(), slow)
 	requireEqual(t, k.Cluster)
-	k.await(t, harness.Timeout, func() error { return k.Ready(t.Context(), slow) })
+	k.await(t, harness.Timeout, func() error { return harness.Ready(t.Context(), k.Cluster, slow) })
 	k.verify(t, slow, kubeload.Namespaces)
 }
 

@@ -221,7 +221,9 @@ func TestSlowFollowerRefusesAndRecovers(t *testing.T) {
 
 	release()
 	start := time.Now()
-	serves := func(ctx context.Context) error { return errors.Join(update(ctx), read(ctx), b.Ready(ctx, node)) }
+	serves := func(ctx context.Context) error {
+		return errors.Join(update(ctx), read(ctx), harness.Ready(ctx, b.Cluster, node))
+	}
 	// A follower that is no faster than a saturated master may catch up only after the load has ended.
 	loaded, cancel := context.WithTimeout(t.Context(), harness.Size(10*time.Second, 3*time.Second))
 	defer cancel()

@@ -61,7 +61,7 @@ func TestStoreOfPreviousReleaseIsUpgraded(t *testing.T) {
 	nodes := s.Names()
 	s.StartNodes(nodes...)
 	s.WaitHealthy()
-	s.WaitFor("the etcd key space", s.EnableEtcd)
+	s.WaitFor("the etcd key space", func(ctx context.Context) error { return harness.EnableEtcd(ctx, s.Cluster) })
 	for _, node := range nodes {
 		s.conns = append(s.conns, kubeload.Dial(t, s.EtcdAddress(node))...)
 	}

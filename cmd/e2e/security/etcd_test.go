@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/openvstorage/arakoon-go/cmd/e2e/internal/harness"
 	"github.com/openvstorage/arakoon-go/realnet/certs/authority"
 )
 
@@ -25,7 +26,7 @@ func withEtcdKeys(ctx context.Context, a *attacker) {
 		require.NoError(a.t, ca.Issue(authority.Subject{Name: otherUser}))
 	}
 	startNodes(ctx, a)
-	require.NoError(a.t, a.cluster.EnableEtcd(ctx))
+	require.NoError(a.t, harness.EnableEtcd(ctx, a.cluster))
 	cl := a.newEtcdClient(ctx, a.cluster.Names()[0])
 	for _, key := range []string{"0", "1", "2", "3"} {
 		_, err := cl.Put(ctx, &pb.PutRequest{Key: []byte(key), Value: make([]byte, 1<<20)})

@@ -59,7 +59,8 @@ func floodAttack(name string, prepare flood, sources int) attack {
 		}
 	}
 	setup := func(ctx context.Context, a *attacker) {
-		require.NoError(a.t, a.cluster.Set(localcluster.Setting{Key: "max_connections", Value: strconv.Itoa(floodMaxConnections)}))
+		setting := localcluster.Setting{Key: "max_connections", Value: strconv.Itoa(floodMaxConnections)}
+		require.NoError(a.t, harness.SetGlobal(a.cluster, setting))
 		startNodes(ctx, a)
 	}
 	return attack{name: name, setup: setup, run: run, duration: floodDuration, finite: true, needsTLS: true}

@@ -59,7 +59,7 @@ func (a *attacker) writeSecret(ctx context.Context) string {
 func (a *attacker) configureFormerMember(ctx context.Context) {
 	page, err := a.cluster.Brief(ctx, a.master(ctx))
 	require.NoError(a.t, err)
-	require.NoError(a.t, a.cluster.Set(localcluster.Setting{Key: "cluster_incarnation", Value: page.Cluster}))
+	require.NoError(a.t, harness.SetGlobal(a.cluster, localcluster.Setting{Key: "cluster_incarnation", Value: page.Cluster}))
 	require.NoError(a.t, a.cluster.Add(formerMember, ""))
 }
 
@@ -72,7 +72,7 @@ func (a *attacker) forgetFormerMember() {
 	require.NoError(a.t, err)
 	require.NoError(a.t, os.MkdirAll(filepath.Join(a.formerDir(), formerMember), 0o755))
 	require.NoError(a.t, os.WriteFile(filepath.Join(a.formerDir(), localcluster.ConfigName), text, 0o644))
-	require.NoError(a.t, a.cluster.Drop(formerMember))
+	require.NoError(a.t, harness.DropNode(a.cluster, formerMember))
 }
 
 // withRemovedVoter adds a fourth voter and removes it while it is down. The other nodes keep running

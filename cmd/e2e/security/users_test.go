@@ -157,7 +157,7 @@ func startWithUsers(ctx context.Context, a *attacker) {
 	} else {
 		startNodes(ctx, a)
 	}
-	require.NoError(a.t, a.cluster.EnableEtcd(ctx))
+	require.NoError(a.t, harness.EnableEtcd(ctx, a.cluster))
 	admin := a.newClient(ctx, a.cluster.ClientConfig())
 	require.NoError(a.t, admin.Admin().AddUser(ctx, adminUser))
 	for name, roles := range grants {

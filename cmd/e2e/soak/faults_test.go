@@ -228,7 +228,7 @@ func (s *soak) replace(old string) {
 	s.MustRun("member", "replace", old, node)
 	s.KillNodes(old)
 	home := s.Config().Node(old).Home
-	require.NoError(s.t, s.Drop(old))
+	require.NoError(s.t, harness.DropNode(s.Cluster, old))
 	require.NoError(s.t, os.RemoveAll(home))
 	s.load.useNodes(s.Cluster)
 	require.ElementsMatch(s.t, s.Names(), slices.Collect(maps.Keys(s.voters())), "the voters")

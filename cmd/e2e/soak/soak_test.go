@@ -102,7 +102,7 @@ func startSoak(t *testing.T, binary string) *soak {
 	s := &soak{Operator: cluster, t: t, rng: mathrand.New(mathrand.NewPCG(seed, 0))}
 	s.StartNodes(s.Names()...)
 	s.WaitHealthy()
-	require.NoError(t, s.Set(setting("cluster_incarnation", s.BriefStatus(s.Master()).Cluster)))
+	require.NoError(t, harness.SetGlobal(s.Cluster, setting("cluster_incarnation", s.BriefStatus(s.Master()).Cluster)))
 	s.MustRun("user", "add", "admin")
 	s.MustRun("user", "add", workloadUser)
 	s.MustRun("role", "grant", workloadUser, "write", workloadPrefix)
@@ -199,9 +199,9 @@ func (s *soak) upgrade(binary string, pause time.Duration) {
 }
 
 func (s *soak) enableFeatures(backupInterval time.Duration) {
-	require.NoError(s.t, s.Set(setting("backup_destination", harness.Dir(s.t))))
-	require.NoError(s.t, s.Set(setting("backup_interval", backupInterval)))
-	require.NoError(s.t, s.Set(setting("scrub_period", scrubPeriod)))
+	require.NoError(s.t, harness.SetGlobal(s.Cluster, setting("backup_destination", harness.Dir(s.t))))
+	require.NoError(s.t, harness.SetGlobal(s.Cluster, setting("backup_interval", backupInterval)))
+	require.NoError(s.t, harness.SetGlobal(s.Cluster, setting("scrub_period", scrubPeriod)))
 	s.Binary = harness.MachineBinary(s.t)
 	s.restartAll(0)
 	s.waitBackup("a verified backup", func(b *clusterinfo.BackupStatus) bool { return !b.LastVerified.VerifiedAt.IsZero() })

@@ -128,7 +128,7 @@ func TestClonedNodeIsReportedWithoutFloodingLogs(t *testing.T) {
 	node := followers[0]
 
 	dir := filepath.Join(harness.Dir(t), "clone")
-	require.NoError(t, c.WriteTwin(node, dir))
+	require.NoError(t, harness.WriteTwin(c.Cluster, node, dir))
 	clone := harness.NewCluster(t, localcluster.Options{Dir: dir})
 	// The node is paused so that it renames no file during the copy.
 	require.NoError(t, c.Signal(node, syscall.SIGSTOP))

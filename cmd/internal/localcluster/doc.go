@@ -16,7 +16,7 @@
 // # Reading order
 //
 //	cluster.go                    Options, Open, Close
-//	layout.go, edit.go            generating cluster.ini, and adding and removing nodes
+//	layout.go, edit.go            generating cluster.ini, and adding nodes
 //	process.go                    starting, signalling and stopping a node
 //	proc_linux.go, proc_other.go  killing the children when the parent exits
 //	status.go                     querying the nodes, and waiting for a state

@@ -1,34 +1,13 @@
 package localcluster
 
 import (
-	"context"
-	"errors"
 	"net"
 	"regexp"
 	"strconv"
 	"time"
 
-	"github.com/openvstorage/arakoon-go/kvstore/command"
-	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
-
-// EnableEtcd enables the etcd key space (the "revisions" feature) of a cluster that does not have the
-// option enable_etcd. It retries until ctx is done, because the cluster may still be starting.
-func (c *Cluster) EnableEtcd(ctx context.Context) (err error) {
-	own, err := client.New(c.ClientConfig())
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, own.Close()) }()
-	for {
-		err := own.Admin().EnableFeature(ctx, command.FeatureRevisions)
-		if err == nil || ctx.Err() != nil {
-			return err
-		}
-		time.Sleep(50 * time.Millisecond)
-	}
-}
 
 // ServeEtcd edits the configuration file of a stopped cluster, so that every node serves etcd clients.
 // The first node gets the port first, unless that is 0. Other nodes keep their port if it is free.

@@ -3,7 +3,6 @@ package localcluster
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/cmd/internal/adminclient"
@@ -111,12 +110,4 @@ func (c *Cluster) pause(ctx context.Context, what string, why error) error {
 	case <-time.After(50 * time.Millisecond):
 		return nil
 	}
-}
-
-// Ready queries the /readyz endpoint of a node, and returns nil if the node is ready to serve.
-func (c *Cluster) Ready(ctx context.Context, name string) error {
-	ctx, cancel := context.WithTimeout(ctx, StatusTimeout)
-	defer cancel()
-	_, err := adminclient.Request(ctx, c.Config(), http.MethodGet, c.Config().Node(name), "/readyz")
-	return err
 }

@@ -205,7 +205,7 @@ func startEtcdPorts(b *testing.B, r role, opts localcluster.Options, relay harne
 func enableEtcd(b *testing.B, nodes *localcluster.Cluster) (endpoints []string) {
 	ctx, cancel := context.WithTimeout(b.Context(), harness.Timeout)
 	defer cancel()
-	require.NoError(b, nodes.EnableEtcd(ctx))
+	require.NoError(b, harness.EnableEtcd(ctx, nodes))
 	require.NoError(b, harness.WaitHealthy(ctx, nodes))
 	for _, node := range nodes.Config().Nodes {
 		endpoints = append(endpoints, fmt.Sprint("127.0.0.1:", node.EtcdPort))

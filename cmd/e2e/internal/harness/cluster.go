@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"path/filepath"
 	"regexp"
 	"testing"
@@ -12,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/openvstorage/arakoon-go/cmd/internal/adminclient"
 	"github.com/openvstorage/arakoon-go/cmd/internal/localcluster"
 	"github.com/openvstorage/arakoon-go/realnet/server/admin"
 )
@@ -58,7 +60,7 @@ func SetLeasePeriod(t testing.TB, c *localcluster.Cluster, period time.Duration)
 	t.Helper()
 	require.NoError(t, c.Edit(func(text string) string { return leasePeriodLine.ReplaceAllString(text, "") }))
 	if period != 0 {
-		require.NoError(t, c.Set(localcluster.Setting{Key: "lease_period_ms", Value: fmt.Sprint(period.Milliseconds())}))
+		require.NoError(t, SetGlobal(c, localcluster.Setting{Key: "lease_period_ms", Value: fmt.Sprint(period.Milliseconds())}))
 	}
 }
 
@@ -122,4 +124,12 @@ func checkHealthy(ctx context.Context, c *localcluster.Cluster) error {
 		}
 	}
 	return nil
+}
+
+// Ready queries the /readyz endpoint of a node, and returns nil if the node is ready to serve.
+func Ready(ctx context.Context, c *localcluster.Cluster, name string) error {
+	ctx, cancel := context.WithTimeout(ctx, localcluster.StatusTimeout)
+	defer cancel()
+	_, err := adminclient.Request(ctx, c.Config(), http.MethodGet, c.Config().Node(name), "/readyz")
+	return err
 }

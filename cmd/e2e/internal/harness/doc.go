@@ -41,6 +41,7 @@
 //	harness.go                  running a suite, and skipping tests
 //	build.go                    building the server, also at earlier commits
 //	cluster.go, etcdcluster.go  creating and starting clusters, also with the etcd API
+//	config.go                   editing the configuration file of a cluster
 //	operator.go                 controlling a cluster on behalf of one test
 //	data.go                     requests to both client ports that are retried until they succeed
 //	wait.go                     polling and sleeping

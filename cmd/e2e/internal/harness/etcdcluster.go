@@ -1,6 +1,8 @@
 package harness
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -9,11 +11,14 @@ import (
 	"slices"
 	"strconv"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/cmd/internal/bundle"
 	"github.com/openvstorage/arakoon-go/cmd/internal/localcluster"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
 // EtcdOptions holds the arguments that [InitEtcdCluster] passes to "arakoon init".
@@ -114,4 +119,21 @@ func (c *Operator) EtcdURLs(nodes ...string) []string {
 		urls = append(urls, scheme+c.EtcdAddress(node))
 	}
 	return urls
+}
+
+// EnableEtcd enables the etcd key space (the "revisions" feature) of a cluster that does not have the
+// option enable_etcd. It retries until ctx is done, because the cluster may still be starting.
+func EnableEtcd(ctx context.Context, c *localcluster.Cluster) (err error) {
+	own, err := client.New(c.ClientConfig())
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, own.Close()) }()
+	for {
+		err := own.Admin().EnableFeature(ctx, command.FeatureRevisions)
+		if err == nil || ctx.Err() != nil {
+			return err
+		}
+		time.Sleep(50 * time.Millisecond)
+	}
 }

@@ -255,7 +255,7 @@ func (c *Operator) WaitHealthy(nodes ...string) {
 	}
 	c.WaitFor(fmt.Sprint(nodes, " to be healthy voters"), func(ctx context.Context) error {
 		for _, node := range nodes {
-			if err := c.Ready(ctx, node); err != nil {
+			if err := Ready(ctx, c.Cluster, node); err != nil {
 				return err
 			}
 			page, err := c.Brief(ctx, node)
