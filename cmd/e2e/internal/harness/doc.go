@@ -41,6 +41,7 @@
 //	harness.go                  running a suite, and skipping tests
 //	build.go                    building the server, also at earlier commits
 //	cluster.go, etcdcluster.go  creating and starting clusters, also with the etcd API
+//	config.go                   editing the configuration file of a cluster
 //	operator.go                 controlling a cluster on behalf of one test
 //	data.go                     requests to both client ports that are retried until they succeed
 //	wait.go                     polling and sleeping
@@ -60,5 +61,6 @@
 //	install.go, installers.go   installing programs on first use
 //	process.go, s3.go           running a third-party server, such as SeaweedFS for S3
 //	measure.go, profile.go      CPU time, medians and profiles
+//	usage.go                    the memory of a process and the size of its files
 //	results.go                  logging results and writing them to files
 package harness
