@@ -31,6 +31,7 @@ import (
 //	   A recovered cluster waits for a majority of its voters (see Genesis.Awaited).
 //	   Snapshot chunks, store files and heartbeat responses mark an unverified copy (see digests.go).
 //	   Members can be added by address and have IDs for etcd's API, through any node (see reservation.go).
+//	   A program that embeds a node has a role, and a handshake announces the hash of its token (see command.Program).
 const (
 	// OldestVersion is the lowest protocol version that this binary supports.
 	OldestVersion byte = 6

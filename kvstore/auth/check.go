@@ -15,7 +15,7 @@ func (p *Policy) CheckUpdate(user string, u command.Update) error {
 	if p.Open() {
 		return nil
 	}
-	c := caller{name: user, user: p.find(user)}
+	c := p.caller(user)
 	return c.denial(c.update(u))
 }
 
@@ -24,7 +24,7 @@ func (p *Policy) CheckQuery(user string, q command.Query) error {
 	if p.Open() {
 		return nil
 	}
-	c := caller{name: user, user: p.find(user)}
+	c := p.caller(user)
 	return c.denial(c.query(q))
 }
 
@@ -34,7 +34,7 @@ func (p *Policy) Require(user string, g command.Grant) error {
 	if p.Open() {
 		return nil
 	}
-	c := caller{name: user, user: p.find(user)}
+	c := p.caller(user)
 	return c.denial(c.prefix(g.Role, g.Prefix))
 }
 
@@ -44,7 +44,7 @@ func (p *Policy) RequireEtcd(user string, role command.Role, key, end string) er
 	if p.Open() {
 		return nil
 	}
-	c := caller{name: user, user: p.find(user)}
+	c := p.caller(user)
 	allowed := c.user.etcdRanges(role)
 	switch {
 	case end == "" && allowed.contain(key):
@@ -63,6 +63,17 @@ func (p *Policy) RequireEtcd(user string, role command.Role, key, end string) er
 type caller struct {
 	name string
 	user *user // nil if the name is not a known user
+}
+
+// program holds the role of command.Program. It belongs to no policy, so no change of users can affect it.
+var program = &user{origin: addedWithoutPassword,
+	access: new(Policy).accessOf(&user{grants: []command.Grant{{Role: command.RoleWrite}}})}
+
+func (p *Policy) caller(name string) caller {
+	if name == command.Program {
+		return caller{name, program}
+	}
+	return caller{name, p.find(name)}
 }
 
 // denial returns the error for the missing permission, or nil if the command is allowed. An unknown

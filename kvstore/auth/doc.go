@@ -15,7 +15,8 @@
 //   - While there is no admin on all keys, a user that is added natively becomes one and turns access control on. It must
 //     be the caller or come with a token.
 //   - A caller that is not a known user is denied everything. An unauthenticated client
-//     acts as the user command.Anonymous, if that user has been added.
+//     acts as the user command.Anonymous, if that user has been added. The caller command.Program is no user, and has the
+//     write role on all keys.
 //   - A command requires a role on every key that it could access, regardless of which keys exist.
 //     Otherwise the whole command is denied. A range must lie within a single granted prefix, or within the
 //     permissions of the user's other roles together.

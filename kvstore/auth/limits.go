@@ -10,7 +10,7 @@ func (p *Policy) RequireWriter(user string) error {
 	if p.Open() {
 		return nil
 	}
-	c := caller{name: user, user: p.find(user)}
+	c := p.caller(user)
 	return c.denial(c.writesAnyPrefix())
 }
 

@@ -79,7 +79,7 @@ func (p *Policy) HasRole(user string) bool {
 		return true
 	}
 	u := p.find(user)
-	return u != nil && len(u.grants)+len(u.roles) > 0
+	return user == command.Program || u != nil && len(u.grants)+len(u.roles) > 0
 }
 
 // SameReads reports whether p and other let the named user read the same keys of the etcd key space.

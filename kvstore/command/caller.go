@@ -80,6 +80,8 @@ func NeedsVersion(u Update) byte {
 	switch {
 	case as.Password != "":
 		return PasswordSince
+	case as.User == Program:
+		return ProgramSince
 	case isCall || as.Certificate.Issued != 0 || wrapped.Certificate.Issued != 0 || wrapped.Time != 0:
 		return AuthCallSince
 	case isWrapped || pins || as.Certificate.Key != "":

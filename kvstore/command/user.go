@@ -30,6 +30,13 @@ func CheckUserName(name string) error {
 // roles must not apply to unauthenticated clients.
 const EtcdAnonymous = "etcd:anonymous"
 
+// Program is the caller for a program that embeds a node. It has the write role on all keys. It is not a valid user
+// name, so no user, certificate or login can have it.
+const Program = "«program»"
+
+// ProgramSince is the first protocol version in which Program has its role.
+const ProgramSince = 8
+
 // UserNamed maps the name in a client certificate to a user name. It returns Anonymous if name is
 // EtcdAnonymous or not a valid user name.
 func UserNamed(name string) string {

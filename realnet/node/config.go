@@ -65,8 +65,8 @@ type Config struct {
 type Member struct {
 	// Name consists of letters, digits, "_", "-" and ".". It is a part of file names.
 	Name string
-	// Host is the IP address on which the node listens. The default is 127.0.0.1. Host names require
-	// Config.File, and make a node listen on all interfaces.
+	// Host is the IP address or the host name of the node. The default is 127.0.0.1. A node listens only on
+	// its IP address, but with a name other than localhost on all interfaces, which must then all be trusted.
 	Host string
 	// ClientPort serves the native protocol, and MessagingPort the other nodes. Both are required.
 	ClientPort, MessagingPort int
@@ -204,9 +204,8 @@ func (m *Member) check(host string, size int) error {
 	switch {
 	case !validName.MatchString(m.Name):
 		return errors.New(`a name must consist of letters, digits, "_", "-" and ".", and start with none of the last two`)
-	case err != nil:
-		// A node with a host name listens on all interfaces, which would expose the unprotected ports.
-		return fmt.Errorf("the Host must be an IP address: %w", err)
+	case err != nil && !validName.MatchString(host):
+		return fmt.Errorf("the Host is %q, but must be an IP address or a host name, without a port", host)
 	case m.ClientPort == 0 || m.MessagingPort == 0:
 		return errors.New("it needs a ClientPort and a MessagingPort")
 	case size > 1 && (m.ClientPort == AnyPort || m.MessagingPort == AnyPort):

@@ -16,6 +16,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/internal/sys"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 	"github.com/openvstorage/arakoon-go/realnet/server"
+	"github.com/openvstorage/arakoon-go/realnet/server/native"
 )
 
 // Node is a running Arakoon node. Its methods are safe for concurrent use.
@@ -59,6 +60,7 @@ func Open(ctx context.Context, cfg Config) (_ *Node, err error) {
 		return nil, err
 	}
 	rc.Release = docs.Version()
+	rc.ProgramToken = native.NewProgramToken()
 	rc.Functions = cfg.Functions
 	rc.Etcd = cfg.Etcd
 	rc.Log = cfg.Log
@@ -183,9 +185,12 @@ func (n *Node) WaitReady(ctx context.Context) error {
 	}
 }
 
-// Client returns a client of the cluster, which sends each request to the current master. With TLS, it
-// presents the node's certificate. All callers share the client and must not close it. It is closed
-// when the node stops.
+// Client returns a client of the cluster, which sends each request to the current master. All callers share
+// the client and must not close it. It is closed when the node stops.
+//
+// In a cluster with users, the client has the write role on all keys, through a secret that exists only while this
+// node runs. The node's certificate alone has no role. If the cluster has a user with the name in that certificate,
+// the client has the roles of that user instead.
 func (n *Node) Client() *client.Client { return n.client }
 
 // Member returns the name and the ports of this node, with each AnyPort replaced by the chosen port.

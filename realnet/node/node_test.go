@@ -68,7 +68,7 @@ func TestOpen_RejectsAnInvalidConfig(t *testing.T) {
 		"cannot be AnyPort":             {Dir: dir, Name: "a", Members: []node.Member{a, b}},
 		"none of the 1 members":         {Dir: dir, Name: "b", Members: []node.Member{a}},
 		"must consist of letters":       {Dir: dir, Name: "a/b"},
-		"must be an IP address":         {Dir: dir, Members: []node.Member{{Name: "a", Host: "db.example"}}},
+		"must be an IP address":         {Dir: dir, Members: []node.Member{{Name: "a", Host: "db.example:1"}}},
 		"127.0.0.1:1 twice":             {Dir: dir, Members: []node.Member{a, {Name: "b", ClientPort: 3, MessagingPort: 1}}},
 		"must be between":               {Dir: dir, LeasePeriod: 750},
 		"must not be negative":          {Dir: dir, CacheBytes: -1},

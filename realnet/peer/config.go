@@ -27,6 +27,8 @@ type Config struct {
 	Log         *slog.Logger
 	// AnswerProbes lets callers of Probe learn the cluster ID. With TLS, it requires a Rule.
 	AnswerProbes bool
+	// ProgramToken is the secret of the program that embeds this node, or empty. See Transport.NodeOfProgram.
+	ProgramToken string
 }
 
 // Nodes lists the nodes in the configuration file. It may differ from the cluster membership, which

@@ -21,6 +21,7 @@ type link struct {
 	route.Link
 	conn    net.Conn
 	version byte // negotiated protocol version
+	program handshake.TokenHash
 }
 
 // start starts the goroutines that dial the peer until it is removed from the peer table. Each
@@ -136,6 +137,7 @@ func (p *Peer) adoptLink(l *link, source route.Origin) bool {
 	}
 	p.link = l
 	p.announced, _ = address.ParseAnnounced(l.Address) // already validated by ReadIntroduction
+	p.program = l.program
 	p.refusal = nil
 	p.tlsError = nil
 	p.closeRejectedCallers()
@@ -224,7 +226,7 @@ func (p *Peer) dial(addr string) (*link, error) {
 	l := &link{Link: route.Link{Dialled: addr}, conn: conn}
 	h := handshake.Hello{Oldest: p.t.version.oldest(), Newest: core.Version, Cluster: p.t.cfg.ClusterID, From: p.t.cfg.Name, To: p.name}
 	if l.version, err = p.sendHello(conn, h); err == nil {
-		l.Identity, err = p.introduce(conn, h, l.version)
+		err = p.introduce(l, h)
 	}
 	if err != nil {
 		_ = conn.Close()
@@ -289,23 +291,25 @@ func (p *Peer) sendHello(conn net.Conn, h handshake.Hello) (version byte, err er
 	return version, nil
 }
 
-// introduce exchanges introductions with the remote process and returns its identity. If the peer
+// introduce exchanges introductions with the remote process and records its response in l. If the peer
 // refuses the connection, the error is a *Refusal.
-func (p *Peer) introduce(conn net.Conn, h handshake.Hello, version byte) (handshake.Identity, error) {
-	own := handshake.Introduction{Identity: p.t.identity(version)}
+func (p *Peer) introduce(l *link, h handshake.Hello) error {
+	own := handshake.Introduction{Identity: p.t.identity(l.version)}
 	known := p.t.table.Load()
 	own.Sign(h, known.Cluster, p.incarnation())
-	if _, err := conn.Write(handshake.AppendIntroduction(nil, own)); err != nil {
-		return handshake.Identity{}, err
+	if _, err := l.conn.Write(handshake.AppendIntroduction(nil, own)); err != nil {
+		return err
 	}
-	answer, err := handshake.ReadIntroduction(conn)
+	answer, err := handshake.ReadIntroduction(l.conn)
 	if err == nil && answer.Recovered {
-		err = p.askSuccessor(conn, h)
+		err = p.askSuccessor(l.conn, h)
 	}
 	if err == nil && answer.Refusal != handshake.Accepted {
 		err = &Refusal{reason: answer.Refusal, node: h.From, peer: h.To, member: known.Seats[p.t.self].Member, disk: answer.Disk, receivedAt: time.Now()}
 	}
-	return answer.Identity, err
+	l.Identity = answer.Identity
+	l.program = answer.Program
+	return err
 }
 
 // incarnation returns the random ID of the peer's disk. For a voter, the ID comes from the

@@ -33,6 +33,7 @@
 //	callers.go                detecting two processes that use the same node name
 //	recovered.go              informing the members of a replaced cluster during the handshake
 //	probe.go                  asking what runs at an address, before a node has files
+//	program.go                recognizing the programs that embed the nodes
 //	version.go                protocol version negotiation
 //	status.go                 connection status for the admin port
 package peer

@@ -17,6 +17,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/metrics"
+	"github.com/openvstorage/arakoon-go/realnet/peer/handshake"
 	"github.com/openvstorage/arakoon-go/realnet/peer/internal/route"
 )
 
@@ -50,6 +51,7 @@ type Peer struct {
 	routes     *route.Table
 	link       *link                  // current outgoing link, or nil
 	announced  address.Address        // received on the latest link, and kept after that link has closed
+	program    handshake.TokenHash    // like announced
 	voter      core.Incarnation       // random ID of the peer's disk, or zero if it is not a voter
 	callers    map[*incoming]struct{} // incoming connections that use the peer's name
 	duplicate  duplicate

@@ -29,6 +29,9 @@ type Config struct {
 	Nodes   peer.Nodes
 	Name    string // name of this node, which must be listed in Nodes
 	Release string // release version of the binary, reported in metrics
+	// ProgramToken, if not empty, is a result of native.NewProgramToken. It authorizes the client of ClientConfig on
+	// all nodes.
+	ProgramToken string
 
 	// These structs hold the options of a configuration file. Zero fields select the defaults.
 	config.Settings

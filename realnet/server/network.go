@@ -23,7 +23,7 @@ func (s *Server) startPeers(listeners []net.Listener) {
 	cfg := &peer.Config{
 		ClusterID: c.ClusterID, Name: c.Name, Nodes: c.Nodes, LeasePeriod: c.LeasePeriod,
 		Dialer: s.protection.peerDialer(), Rule: c.TLS.PeerRule, AnswerProbes: c.EtcdFlags,
-		Seed: c.Environment.newSeed(), Limits: c.Limits, Log: c.logOf(LogPeers),
+		Seed: c.Environment.newSeed(), Limits: c.Limits, Log: c.logOf(LogPeers), ProgramToken: c.ProgramToken,
 	}
 	st := s.replica.Status(s.Clock())
 	n := &network{server: s, directory: peer.Directory{Seats: s.replica.Peers(), Reservations: st.Members.Reservations}}

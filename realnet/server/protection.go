@@ -298,14 +298,15 @@ func (p *protection) clientDialer() certs.Dialer {
 }
 
 // ClientConfig returns the configuration of a client that runs on this node. It knows all nodes of c,
-// dials through c.Environment, and presents the node's certificate.
+// dials through c.Environment, and presents the node's certificate and c.ProgramToken.
 func (c *Config) ClientConfig() (client.Config, error) {
 	p, err := openProtection(c)
 	if err != nil {
 		return client.Config{}, err
 	}
 	d := p.clientDialer()
-	cfg := client.Config{Cluster: c.ClusterID, TLS: d.TLS, TLSOptional: d.Optional, Dial: d.Connect}
+	cfg := client.Config{Cluster: c.ClusterID, TLS: d.TLS, TLSOptional: d.Optional, Dial: d.Connect,
+		Token: c.ProgramToken}
 	for _, n := range c.Nodes {
 		cfg.Nodes = append(cfg.Nodes, client.Node{Name: n.Name, Addresses: n.Addresses(n.ClientPort)})
 	}

@@ -8,7 +8,8 @@
 // If the nodes agree on a version, they continue with:
 //
 //	dialler   introduction  0 u8, disk, proof, address
-//	listener  introduction  refusal u8 (0 if accepted), disk, zeros, address, 1 u8 only if recovered
+//	listener  introduction  refusal u8 (0 if accepted), disk, zeros, address,
+//	                        a hash of 32 bytes only if embedded in a program, 1 u8 only if recovered
 //
 // A listener that belongs to a recovered cluster continues even after a refusal:
 //

@@ -89,7 +89,8 @@ func FuzzHandshake(f *testing.F) {
 	})
 }
 
-var introduction = Introduction{Identity{FingerprintOf(core.Incarnation{1}), "10.0.0.1 messaging=1"}, [16]byte{2}, NameInUse, false}
+var introduction = Introduction{Identity{FingerprintOf(core.Incarnation{1}), "10.0.0.1 messaging=1"}, [16]byte{2}, NameInUse, false,
+	TokenHash{}}
 
 func TestIntroduction_RoundTripAndWrongBytes(t *testing.T) {
 	whole := AppendIntroduction(nil, introduction)

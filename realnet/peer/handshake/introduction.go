@@ -54,7 +54,12 @@ type Introduction struct {
 	// Recovered is set by a listener whose cluster has ancestors. The dialler must then send an
 	// Origin, even if it was refused.
 	Recovered bool
+	// Program is set by a listener that runs inside a program, from protocol version 8.
+	Program TokenHash
 }
+
+// TokenHash is the SHA-256 hash of a secret token. The zero value means that there is no token.
+type TokenHash [sha256.Size]byte
 
 // Sign sets Proof to an HMAC that is keyed with the secret IDs (incarnations) of the cluster and of
 // the receiving node. The HMAC covers the hello and the identity, so an eavesdropper cannot reuse
@@ -76,6 +81,9 @@ func (in *Introduction) Signed(h Hello, cluster, own core.Incarnation) bool {
 // AppendIntroduction appends the wire encoding of in to dst.
 func AppendIntroduction(dst []byte, in Introduction) []byte {
 	b := appendString16(slices.Concat([]byte{byte(in.Refusal)}, in.Disk[:], in.Proof[:]), in.Address)
+	if in.Program != (TokenHash{}) {
+		b = append(b, in.Program[:]...)
+	}
 	if in.Recovered {
 		b = append(b, 1)
 	}
@@ -93,11 +101,16 @@ func ReadIntroduction(src io.Reader) (in Introduction, err error) {
 		return in, ErrMalformed
 	}
 	text, rest, ok := cutString16(b[fixed:])
+	var program TokenHash
+	if len(rest) >= len(program) {
+		rest = rest[copy(program[:], rest):]
+	}
 	recovered := len(rest) == 1 && rest[0] == 1
 	if _, err := address.ParseAnnounced(text); err != nil || !ok || len(rest) != 0 && !recovered {
 		return in, ErrMalformed
 	}
-	in = Introduction{Identity{Fingerprint(b[1:]), text}, [16]byte(b[1+len(in.Disk):]), Refusal(b[0]), recovered}
+	in = Introduction{Identity{Fingerprint(b[1:]), text}, [16]byte(b[1+len(in.Disk):]), Refusal(b[0]), recovered,
+		program}
 	if in.Disk.IsZero() { // a zero fingerprint would match any disk
 		return Introduction{}, ErrMalformed
 	}

@@ -22,11 +22,12 @@ const maxReadBatch = 64
 // preserve request order, the current batch is completed before a request of a different kind is
 // handled.
 func (s *session) handle(r *wire.Request) bool {
-	switch {
-	case s.pacer.Wait(inputCost(r.Op)) != nil:
+	if s.pacer.Wait(inputCost(r.Op)) != nil {
 		return false
-	case s.checkToken() != nil:
-		return s.protocolError(&wire.ProtocolError{Reason: "token changed", Response: wire.AppendError(nil, errTokenChanged.Code, errTokenChanged.Message)})
+	}
+	switch stale := s.checkToken(); {
+	case stale != nil:
+		return s.protocolError(&wire.ProtocolError{Reason: "token changed", Response: wire.AppendError(nil, stale.Code, stale.Message)})
 	case s.forOperators && (r.Update != nil || r.Query != nil):
 		return s.fail(command.CodeMaxConnections, wire.MsgTooMany)
 	case r.Update != nil:

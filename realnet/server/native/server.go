@@ -30,12 +30,14 @@ type Config struct {
 	// Authorities returns the value for command.Authenticated.Authorities.
 	Authorities func() command.Fingerprints
 	Tokens      *backend.Tokens
-	Functions   command.Functions
-	Limits      guard.Limits       // resource limits, with defaults already filled in
-	Gate        *guard.Gate        // admits the work of all client ports
-	Watchers    *watchers.Registry // holds the watchers of all client ports
-	Log         *slog.Logger
-	Audit       *guard.Audit
+	// NodeOfProgram returns the node inside the program with the given token, or "" if there is none.
+	NodeOfProgram func(token string) string
+	Functions     command.Functions
+	Limits        guard.Limits       // resource limits, with defaults already filled in
+	Gate          *guard.Gate        // admits the work of all client ports
+	Watchers      *watchers.Registry // holds the watchers of all client ports
+	Log           *slog.Logger
+	Audit         *guard.Audit
 
 	// Slots limits the connections to all client ports of the node. If it is nil, the Server has
 	// Limits.Connections slots to itself.
