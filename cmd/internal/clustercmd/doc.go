@@ -11,6 +11,7 @@
 //	master_cmd.go     cluster master
 //	member_cmd.go     member
 //	node_cmd.go       node
+//	canstop.go        the waiting of node can-stop
 //	locality_cmd.go   the group cluster, and cluster locality
 //	bootstrap_cmd.go  cluster bootstrap
 //	chart_cmd.go      the hidden command that the jobs of the Helm chart run

@@ -13,7 +13,6 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/internal/adminclient"
 	"github.com/openvstorage/arakoon-go/cmd/internal/configfile"
 	"github.com/openvstorage/arakoon-go/cmd/internal/connect"
-	"github.com/openvstorage/arakoon-go/cmd/internal/members"
 	"github.com/openvstorage/arakoon-go/cmd/internal/remote"
 	"github.com/openvstorage/arakoon-go/cmd/internal/term"
 	"github.com/openvstorage/arakoon-go/realnet/client"
@@ -79,13 +78,13 @@ func nodeCanStopCommand(a *term.App) *cobra.Command {
 		Use:   "can-stop [NODE]",
 		Short: "Check whether a node can be stopped safely",
 		Long: `Check whether NODE can be stopped now without making the cluster unavailable. The
-default is the node on this machine. The check passes if all other voters are voting,
-have caught up, and are not repairing a file. They must also form a quorum without NODE,
-and one of them must be eligible to be master.
+default is the node on this machine. The check passes if the fault tolerance that
+"arakoon status" reports covers NODE. In addition, all other voters must be voting,
+have caught up, and not be repairing a file.
 
 If the node cannot be stopped safely, the command keeps checking until --timeout
-expires, and then exits with status 1. It takes no lock, so check and stop only one
-node at a time.`,
+expires, and then exits with status 1. Without that flag, it waits only 3 s for a voter
+that does not respond. It takes no lock, so check and stop only one node at a time.`,
 		Example: `  arakoon node can-stop && systemctl restart arakoon
   arakoon node can-stop arakoon_1 --timeout 5m`,
 		Args: cobra.MaximumNArgs(1),
@@ -95,7 +94,7 @@ node at a time.`,
 				if err != nil {
 					return err
 				}
-				if err := members.WaitSafeToStop(ctx, c, name, cfg.Master); err != nil {
+				if err := waitCanStop(ctx, c, cfg, name, cmd.Flags().Changed("timeout")); err != nil {
 					return fmt.Errorf("%s cannot be stopped safely: %w", name, err)
 				}
 				return a.PrintOutcome(nil)

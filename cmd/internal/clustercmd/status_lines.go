@@ -2,11 +2,14 @@ package clustercmd
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/openvstorage/arakoon-go/cmd/internal/adminclient"
 	"github.com/openvstorage/arakoon-go/cmd/internal/term"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
@@ -50,7 +53,7 @@ func findingLines(findings []diagnosis.Finding) (lines []string) {
 
 // nodeLines explains the gaps in the table, and gives the details of missing votes and of incidents.
 func nodeLines(c *diagnosis.Cluster, all []nodeStatus) (lines []string) {
-	var withoutData []string
+	withoutData := map[string][]string{} // the nodes for each reason
 	for i, r := range c.Nodes {
 		// The note comes from another node, which does not know that this one is fenced. A finding reports that.
 		fenced := r.Response != nil && r.Response.Fenced
@@ -60,14 +63,30 @@ func nodeLines(c *diagnosis.Cluster, all []nodeStatus) (lines []string) {
 		lines = append(lines, incidentLines(&all[i].page)...)
 		// A node that starts without a master shows no data during its grace period, even on its admin port.
 		if c.Votes(&r) && !r.Witness && all[i].page.Data == nil && (!all[i].fromAdminPort || r.Response.Master != "") {
-			withoutData = append(withoutData, r.Name)
+			why := all[i].whyWithoutData()
+			withoutData[why] = append(withoutData[why], r.Name)
 		}
 	}
-	if len(withoutData) > 0 {
-		lines = append(lines, strings.Join(withoutData, ", ")+
-			": KEYS, SIZE and DIGEST need the admin port, a read role on all keys, and a release after 0.2.0")
+	for _, why := range slices.Sorted(maps.Keys(withoutData)) {
+		lines = append(lines, strings.Join(withoutData[why], ", ")+": KEYS, SIZE and DIGEST "+why)
 	}
 	return lines
+}
+
+// whyWithoutData completes a sentence about the columns that a node has left empty.
+func (s *nodeStatus) whyWithoutData() string {
+	switch err := s.adminErr; {
+	case errors.Is(err, adminclient.ErrNoAdminPort):
+		return "need the admin port, and admin_port is not set"
+	case errors.Is(err, adminclient.ErrLoopbackOnly):
+		return "need the admin port, which accepts only local connections unless admin_ip is set"
+	case err != nil:
+		return "are missing, because the request to the admin port failed: " + term.ErrorText(err)
+	case s.page.Store.ContentDigest == "": // the node hides every digest from such a caller
+		return "need the read role on all keys"
+	default:
+		return "are missing, because the node cannot read its store at the moment"
+	}
 }
 
 func incidentLines(p *admin.StatusPage) (lines []string) {

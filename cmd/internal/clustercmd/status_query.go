@@ -29,10 +29,20 @@ type nodeStatus struct {
 	// page has only a Name unless fromAdminPort is true. The verdict does not depend on the page.
 	page          admin.StatusPage
 	fromAdminPort bool
+	adminErr      error // the reason why page is missing or brief
 }
 
-// nodeStatuses queries all nodes of cfg concurrently. If brief is set, the results contain no digests.
-func nodeStatuses(ctx context.Context, c *client.Client, cfg *config.Config, brief bool) []nodeStatus {
+// detail selects how much nodeStatuses requests from each node.
+type detail int
+
+const (
+	clientPortOnly detail = iota
+	briefPage             // without digests
+	fullPage
+)
+
+// nodeStatuses queries all nodes of cfg concurrently.
+func nodeStatuses(ctx context.Context, c *client.Client, cfg *config.Config, d detail) []nodeStatus {
 	ctx, cancel := context.WithTimeout(ctx, connect.PingTimeout)
 	defer cancel()
 	all := make([]nodeStatus, len(cfg.Nodes))
@@ -40,7 +50,9 @@ func nodeStatuses(ctx context.Context, c *client.Client, cfg *config.Config, bri
 	for i := range cfg.Nodes {
 		wg.Go(func() {
 			all[i].queryClientPort(ctx, c, cfg, &cfg.Nodes[i])
-			all[i].queryAdminPort(ctx, cfg, &cfg.Nodes[i], brief)
+			if d != clientPortOnly {
+				all[i].adminErr = all[i].queryAdminPort(ctx, cfg, &cfg.Nodes[i], d == briefPage)
+			}
 		})
 	}
 	wg.Wait()
@@ -59,10 +71,10 @@ func (s *nodeStatus) queryClientPort(ctx context.Context, c *client.Client, cfg 
 
 // queryAdminPort adds the details that only the admin port provides, if that port responds. It requests
 // the brief status first, because a node may be too slow to compute its digest.
-func (s *nodeStatus) queryAdminPort(ctx context.Context, cfg *config.Config, n *config.Node, brief bool) {
+func (s *nodeStatus) queryAdminPort(ctx context.Context, cfg *config.Config, n *config.Node, brief bool) error {
 	page, err := adminclient.Status(ctx, cfg, n, true)
 	if err != nil || page.Membership.Health == nil {
-		return
+		return err
 	}
 	s.page = page
 	s.fromAdminPort = true
@@ -72,11 +84,12 @@ func (s *nodeStatus) queryAdminPort(ctx context.Context, cfg *config.Config, n *
 		s.err = nil
 	}
 	if brief {
-		return
+		return nil
 	}
-	if page, err := adminclient.Status(ctx, cfg, n, false); err == nil {
+	if page, err = adminclient.Status(ctx, cfg, n, false); err == nil {
 		s.page = page
 	}
+	return err
 }
 
 // roleOf maps the state names in a CURRENT_STATE response, which the Arakoon protocol defines, to

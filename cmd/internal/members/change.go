@@ -138,7 +138,8 @@ func noMaster(m *clusterinfo.Membership) error {
 	}
 	if left := m.Voters - len(without); left < m.Needed {
 		return fmt.Errorf("%w: only %d of %d voters are available (%s), but a membership change requires %d. "+
-			"Next: bring back the missing voters. If their disks are lost, stop a surviving node and run arakoon cluster recover on it",
+			"Next: bring back the missing voters, or repair the connections to those that are running. "+
+			"If their disks are lost, stop a surviving node and run arakoon cluster recover on it",
 			client.ErrNoMaster, left, m.Voters, strings.Join(without, ", "), m.Needed)
 	}
 	return fmt.Errorf("cannot change the membership: %w", client.ErrNoMaster)

@@ -13,6 +13,5 @@
 //	newcomer.go  checks that a node can join
 //	change.go    sends a membership request to the master and waits for its completion
 //	outcome.go   determines from a membership whether a request has completed
-//	stop.go      checks whether a node can be stopped without losing availability
 //	recovery.go  checks the nodes and their addresses before a recovery
 package members

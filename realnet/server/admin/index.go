@@ -88,7 +88,7 @@ func includeEtcdCalls(sample *chart.Sample, methods []backend.MethodStats) {
 	}
 }
 
-// pageLifetime is how long a rendered status page or a list of alarms is cached.
+// pageLifetime is how long a rendered status page or the result of a survey is cached.
 const pageLifetime = time.Second
 
 // surveyCache shares one result of a survey among requests. A survey queries every other node, so

@@ -10,6 +10,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/realnet/address"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
+	"github.com/openvstorage/arakoon-go/realnet/server/admin/diagnosis"
 )
 
 // Membership returns this node's current view of the cluster membership, together with its own
@@ -162,7 +163,7 @@ func withoutVote(st *replica.Status, m *clusterinfo.Member, connected func(name 
 	case m.Name == st.Name && st.Starting:
 		return "starting"
 	case m.Name != st.Name && !connected(m.Name):
-		return "unreachable"
+		return diagnosis.NoteUnreachable
 	case i >= 0 && st.Votes[i].Vote.Lost():
 		return st.Votes[i].Vote.String()
 	}

@@ -18,10 +18,12 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 	"github.com/openvstorage/arakoon-go/realnet/internal/metrics"
+	"github.com/openvstorage/arakoon-go/realnet/server/admin/diagnosis"
 )
 
 // collector exports the Prometheus metrics of one node. It has its own registry, so that several
-// nodes can run in one process. All values are read from memory at scrape time.
+// nodes can run in one process. All values are read from memory at scrape time, except that the
+// master queries the other nodes for the fault tolerance.
 type collector struct {
 	s        *Server
 	registry *prometheus.Registry
@@ -88,6 +90,8 @@ var (
 	mVotes      = gauge("votes", "1 if this node can vote. It is 0 for learners and for voters that have lost their vote.")
 	mVotesLeft  = gauge("votes_left", "Number of voters that are reachable from this node and able to vote. Use the minimum across nodes.")
 	mVotesNeed  = gauge("votes_needed", "Number of votes needed to elect a master and to commit updates.")
+	mTolerated  = gauge("tolerated_failures", "Number of arbitrary voters that can fail without stopping updates. Only on the master.")
+	mCritical   = gauge("critical_voters", "Number of voters whose failure would stop updates because of another fault. Only on the master.")
 	mMembers    = gauge("members", "Number of cluster members, by kind (voter or learner).", "kind")
 	mEpoch      = gauge("membership_epoch", "First instance decided by the current set of voters, or 0 if the voters have not changed since bootstrap.")
 	mChanging   = gauge("membership_changing", "1 while a learner is waiting to become a voter or a chosen membership change has not taken effect yet.")
@@ -169,6 +173,7 @@ func (m *collector) Collect(out chan<- prometheus.Metric) {
 	c.value(mUpSince, float64(m.started.UnixMilli())/1e3)
 	st := m.s.backend.Status()
 	m.replica(c, &st)
+	m.tolerance(c, &st)
 	c.members(&st.Members)
 	vitals := m.s.backend.Vitals()
 	m.files(c, &st, &vitals)
@@ -228,6 +233,20 @@ func (m *collector) replica(c scrape, st *replica.Status) {
 	c.value(mUpdates, float64(st.Updates))
 	for kind, i := range map[string]core.Instance{"accepted": st.Last, "committed": st.Commit, "applied": st.Applied} {
 		c.value(mIndex, float64(i), kind)
+	}
+}
+
+// tolerance emits the fault tolerance that the verdict states. It emits nothing if a voter may be working although it
+// cannot be queried, because a firewall or TLS setting of the client ports must not raise an alert.
+func (m *collector) tolerance(c scrape, st *replica.Status) {
+	if !st.Serving {
+		return
+	}
+	cluster := m.s.recentSurvey()
+	unknown := func(r diagnosis.Report) bool { return r.Voter && r.Connected && r.Response == nil }
+	if !slices.ContainsFunc(cluster.Nodes, unknown) {
+		c.value(mTolerated, float64(cluster.Tolerated()))
+		c.value(mCritical, float64(len(cluster.Critical())))
 	}
 }
 

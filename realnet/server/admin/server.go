@@ -21,6 +21,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 	"github.com/openvstorage/arakoon-go/realnet/internal/tlslistener"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
+	"github.com/openvstorage/arakoon-go/realnet/server/admin/diagnosis"
 	"github.com/openvstorage/arakoon-go/realnet/server/admin/internal/chart"
 	"github.com/openvstorage/arakoon-go/realnet/server/native"
 )
@@ -71,7 +72,7 @@ type Server struct {
 	series          chart.Series
 	indexPage       surveyCache[[]byte]
 	publicIndexPage surveyCache[[]byte] // for callers without a role
-	alarms          surveyCache[[]backend.Alarms]
+	lastSurvey      surveyCache[*diagnosis.Cluster]
 	watchers        atomic.Int32 // number of active /watch requests
 	lastPending     atomic.Pointer[pendingRequest]
 	profiling       sync.Mutex // held while a profile is being collected

@@ -72,16 +72,19 @@ func (s *Server) reportOf(ctx context.Context, m *clusterinfo.Member, local *clu
 	return r
 }
 
+// recentSurvey returns a shared result of survey, which the caller must not modify.
+func (s *Server) recentSurvey() *diagnosis.Cluster {
+	return s.lastSurvey.get(func() *diagnosis.Cluster { return s.survey(new(s.Membership())) })
+}
+
 // Alarms implements backend.Admin.
-func (s *Server) Alarms() []backend.Alarms {
-	return s.alarms.get(func() (all []backend.Alarms) {
-		for _, r := range s.survey(new(s.Membership())).Nodes {
-			if h := r.Health(); h != nil {
-				all = append(all, backend.Alarms{Member: r.Name, NoSpace: h.DiskLow, Corrupt: h.Diverged || h.Damaged})
-			}
+func (s *Server) Alarms() (all []backend.Alarms) {
+	for _, r := range s.recentSurvey().Nodes {
+		if h := r.Health(); h != nil {
+			all = append(all, backend.Alarms{Member: r.Name, NoSpace: h.DiskLow, Corrupt: h.Diverged || h.Damaged})
 		}
-		return all
-	})
+	}
+	return all
 }
 
 // clientAddresses returns a member's client addresses as recorded in the log, followed by those in

@@ -69,6 +69,6 @@ func (v votes) String() string {
 		return fmt.Sprintf("only %d of %d voters can vote (%s), and %d are needed. Next: find the data directories that last voted (check for a missing mount, or a mount that hides them). If they are lost, stop the surviving node and run arakoon cluster recover on it: see \"Loss of a majority\" in docs/operations/recovery.md",
 			v.Left, v.All, without, v.Needed)
 	default:
-		return fmt.Sprintf("only %d of %d voters can vote (%s), and %d are needed. Next: bring back the missing voters, each with its own disk. If they are lost for good, stop a surviving node and run arakoon cluster recover on it", v.Left, v.All, without, v.Needed)
+		return fmt.Sprintf("only %d of %d voters can vote (%s), and %d are needed. Next: bring back the missing voters, each with its own disk, or repair the connections to those that are running. If they are lost for good, stop a surviving node and run arakoon cluster recover on it", v.Left, v.All, without, v.Needed)
 	}
 }

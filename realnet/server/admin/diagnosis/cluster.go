@@ -12,7 +12,8 @@
 //	histories.go  conflicting histories, and a recovered cluster that waits for its voters
 //	nodes.go      per-node checks
 //	backup.go     checks and description of continuous backup
-//	impact.go     the impact of one more failure
+//	outage.go     whether the cluster works without certain voters
+//	impact.go     the impact of one more failure, and of stopping a node
 //	format.go     formatting of lists, durations and sizes
 package diagnosis
 
@@ -29,12 +30,13 @@ type Cluster struct {
 	Local       *clusterinfo.Membership // the local node's own view of the membership
 	Nodes       []Report                // one report for each member and for the local node
 	LeasePeriod time.Duration           // the local node's lease period
+	outside     bool                    // the reports were collected by a caller that is not a node
 }
 
 // FromOutside returns the cluster as seen by a caller that is not a node. The best-informed node that
 // responded takes the place of the local node, and provides Member and Connected of the reports.
 func FromOutside(reports []Report) *Cluster {
-	c := &Cluster{Nodes: reports, Local: &clusterinfo.Membership{Health: &clusterinfo.Health{}}}
+	c := &Cluster{Nodes: reports, Local: &clusterinfo.Membership{Health: &clusterinfo.Health{}}, outside: true}
 	for _, r := range reports {
 		if r.Response != nil && (c.silent() || betterInformed(r.Response, c.Local)) {
 			c.Local = r.Response
@@ -120,12 +122,20 @@ func (c *Cluster) leasePeriods() []time.Duration {
 	return slices.Compact(periods)
 }
 
-// names returns the names of the nodes that satisfy the predicate.
-func (c *Cluster) names(holds func(r *Report) bool) (names []string) {
+// filter returns the reports that satisfy the predicate.
+func (c *Cluster) filter(holds func(r *Report) bool) (all []*Report) {
 	for i := range c.Nodes {
 		if holds(&c.Nodes[i]) {
-			names = append(names, c.Nodes[i].Name)
+			all = append(all, &c.Nodes[i])
 		}
+	}
+	return all
+}
+
+// names returns the names of the nodes that satisfy the predicate.
+func (c *Cluster) names(holds func(r *Report) bool) (names []string) {
+	for _, r := range c.filter(holds) {
+		names = append(names, r.Name)
 	}
 	return names
 }
@@ -155,8 +165,13 @@ func (c *Cluster) membership() *clusterinfo.Membership {
 // Votes reports whether a node is known to count towards a majority at the moment.
 func (c *Cluster) Votes(r *Report) bool {
 	m := c.membership().Find(r.Name)
+	return m != nil && m.Votes && c.ableToVote(r)
+}
+
+// ableToVote reports whether a node is a working voter according to its own response, whichever nodes can reach it.
+func (c *Cluster) ableToVote(r *Report) bool {
 	h := r.Health()
-	return m != nil && m.Votes && c.belongs(r) && r.Response.Cluster != "" && !h.VoteLost && !h.Diverged && h.Hanging == ""
+	return r.Voter && c.belongs(r) && r.connects(r) && !h.VoteLost && !h.Diverged && h.Hanging == ""
 }
 
 // Lag returns the number of instances by which a node that has responded is behind. A node without a master

@@ -44,6 +44,17 @@ func down(i int) event {
 	}
 }
 
+// cut breaks the link from one node to another.
+func cut(from, to int) event {
+	return func(c *Cluster) {
+		m := &c.Nodes[from].Response.Members[to]
+		m.Votes = false
+		m.Note = NoteUnreachable
+	}
+}
+
+func seenFrom(i int) event { return func(c *Cluster) { c.Local = c.Nodes[i].Response } }
+
 func loseVote(i int, why string) event {
 	return health(i, func(h *clusterinfo.Health) { h.Vote, h.VoteLost = why, true })
 }
@@ -81,7 +92,14 @@ func TestDiagnosis(t *testing.T) {
 		{5, []event{down(2)}, "c has been down", spareOne},
 		{3, []event{func(c *Cluster) { c.Nodes[2].Response = nil }}, "c is connected to a, but its client port does not respond from here. Next:", spareNone},
 		{3, []event{func(c *Cluster) { c.Local, c.Nodes[0].Response, c.Nodes[2].Response = c.Nodes[1].Response, nil, nil }}, "a is connected to b, but", "Unknown"},
-		{3, []event{func(c *Cluster) { c.Local.Members[2].Votes, c.Local.Members[2].Note = false, "unreachable" }}, "c is running, but a cannot count its vote (unreachable)", spareNone},
+		{3, []event{func(c *Cluster) { c.Local.Members[2].Votes, c.Local.Members[2].Note = false, "unreachable" }}, "c is running, but a cannot connect to it. Next: check the firewall", "If b fails, updates and consistent reads stop: the other"},
+		{3, []event{func(c *Cluster) { c.Local.Members[2].Votes, c.Local.Members[2].Note = false, "new disk" }}, "c is running, but a cannot count its vote (new disk)", spareOne},
+		{3, []event{cut(1, 2)}, "c is running, but b cannot connect to it", "If a fails, updates and consistent reads stop: the other voters cannot"},
+		{5, []event{cut(1, 2)}, "c is running, but b cannot connect to it", "Any 2 voters"},
+		{5, []event{cut(1, 2), cut(1, 3)}, "c is running, but b cannot connect to it", spareOne},
+		{3, []event{resign, down(0), cut(1, 2), seenFrom(1)}, "There is no master: enough voters are running, but they cannot reach each other. Next: repair", stopped},
+		{3, []event{resign, down(1), health(2, func(h *clusterinfo.Health) { h.Hanging = "a sync" })}, "There is no master: 1 of 3 voters can vote, and a majority is 2. Next: follow the advice about c, which is still running", stopped},
+		{3, []event{resign, down(1), func(c *Cluster) { c.Local.File.Master = "b" }}, "There is no master: only b may become master", stopped},
 		{3, []event{resign}, "There is no master, although a majority can vote. Next: wait 20 s", stopped},
 		{3, []event{func(c *Cluster) { c.Local = c.Nodes[1].Response }, down(0)}, "There is no master, although", stopped},
 		{3, []event{resign, loseVote(1, "damaged log"), loseVote(2, "damaged log")}, "There is no master: 1 of 3 voters can vote, and a majority is 2. Next: wait while", stopped},

@@ -51,7 +51,7 @@ var checks = []check{
 	eachHealth(diverged), eachHealth(repairing), noMaster, awaitedDatacentres, eachHealth(diskLow),
 	eachHealth(incidents), reported(Critical, fenced),
 	reported(Warning, refusedByTLS), eachHealth(hanging), idleStandby, unresponsiveNodes, withoutVotes,
-	unreachableNodes, detachedLearners, eachHealth(damaged),
+	brokenLinks, unreachableNodes, detachedLearners, eachHealth(damaged),
 	eachHealth(diskNearlyFull), reported(Warning, backupProblem), eachHealth(backupTrouble), partialBackup,
 	eachHealth(tooLarge), reported(Warning, otherProblems), reported(Warning, waiting),
 	unfinishedLoads, membershipChange, reservations, eachHealth(behind), waivedDatacentres,

@@ -15,12 +15,11 @@ func noMaster(c *Cluster) []Finding {
 	if c.master() != nil || c.Local.Fenced || c.waitingSurvivor() != nil {
 		return nil
 	}
-	voting := len(c.names(c.Votes))
 	m := c.membership()
 	election := (2 * slices.Max(c.leasePeriods())).Round(time.Second)
 	f := Finding{Severity: Critical, Summary: "There is no master, although a majority can vote",
 		Next: fmt.Sprintf("wait %s for an election, then check the messaging ports and the nodes' logs", Duration(election))}
-	switch undecided := c.undecided(); {
+	switch undecided, outage := c.undecided(), c.outage(c.linked); {
 	case c.silent():
 		f.Summary = "No node has reported its state"
 		f.Next = "check that the nodes are running, and that the addresses, cluster_id and TLS settings are correct"
@@ -30,9 +29,16 @@ func noMaster(c *Cluster) []Finding {
 		f.Summary = "There is no master: the cluster has not been bootstrapped, or this node has not joined it yet"
 		_, next := splitNext(c.Local.Health.Waiting)
 		f.Next = cmp.Or(next, "start all nodes of the cluster")
-	case voting < m.Needed:
-		f.Summary = fmt.Sprintf("There is no master: %d of %d voters can vote, and a majority is %d", voting, m.Voters, m.Needed)
+	case outage == noMajority:
+		f.Summary = fmt.Sprintf("There is no master: %d of %d voters can vote, and a majority is %d",
+			len(c.names(c.ableToVote)), m.Voters, m.Needed)
 		f.Next = c.majorityAdvice()
+	case outage == noLinks:
+		f.Summary = "There is no master: enough voters are running, but they cannot reach each other"
+		f.Next = "repair the connections between their messaging ports. The cluster needs no recovery"
+	case outage == onlyForced, outage == onlyWitnesses:
+		f.Summary = "There is no master: only " + listOr(c.names(c.mayLead)) + " may become master"
+		f.Next = "follow the advice about " + list(c.names(c.mayLead))
 	}
 	return []Finding{f}
 }
@@ -90,12 +96,19 @@ func (c *Cluster) undecided() (found *clusterinfo.Health) {
 // majority.
 func (c *Cluster) majorityAdvice() string {
 	repairing := c.names(func(r *Report) bool { return r.lacksVote() && r.Health().Vote == core.VoteDamaged.String() })
-	available := len(c.names(c.Votes)) + len(repairing)
+	available := len(c.names(c.ableToVote)) + len(repairing)
 	if available >= c.membership().Needed {
 		return "wait while the damaged logs are repaired. If an entry cannot be recovered, this command will name its instance"
 	}
-	missing := c.names(func(r *Report) bool { return r.Voter && !c.Votes(r) && !r.lacksVote() })
-	if available+len(missing) < c.membership().Needed {
+	absent := func(r *Report) bool { return r.Voter && !c.ableToVote(r) && !r.lacksVote() }
+	running := c.names(func(r *Report) bool {
+		return absent(r) && (r.Response == nil && r.Connected || c.belongs(r) && r.Response.Cluster != "")
+	})
+	if available+len(running) >= c.membership().Needed {
+		return "follow the advice about " + list(running) + pluralize(running, ", which is", ", which are") + " still running"
+	}
+	missing := c.names(func(r *Report) bool { return absent(r) && !slices.Contains(running, r.Name) })
+	if available+len(running)+len(missing) < c.membership().Needed {
 		return `find the disks that last voted (one may not be mounted). If they are lost, stop the surviving node and run arakoon cluster recover on it: see "Loss of a majority" in docs/operations/recovery.md`
 	}
 	return "bring back " + list(missing) + pluralize(missing, ", with its own disk", ", each with its own disk") +
@@ -122,8 +135,12 @@ func idleStandby(c *Cluster) []Finding {
 
 func awaitedDatacentres(c *Cluster) (all []Finding) {
 	for _, name := range c.masterHealth().Awaited {
+		next := "bring back a voter in that datacentre"
+		if running := c.names(func(r *Report) bool { return r.Voter && r.Datacentre == name && r.Response != nil }); running != nil {
+			next = "check the disk of " + list(running) + " and the connections to and from the master"
+		}
 		all = append(all, Finding{Severity: Critical, Summary: "Updates are waiting for datacentre " + name,
-			Next: "bring back a voter in that datacentre, or run arakoon cluster locality --waive " + name})
+			Next: next + ", or run arakoon cluster locality --waive " + name})
 	}
 	return all
 }

@@ -142,7 +142,7 @@ func behind(name string, h *clusterinfo.Health) *Finding {
 		"wait. Run arakoon status "+name+" to see the remaining time")
 }
 
-// detachedLearners reports the learners that are behind and do not know it. unreachableNodes covers voters.
+// detachedLearners reports the learners that are behind and do not know it. brokenLinks covers voters.
 func detachedLearners(c *Cluster) (all []Finding) {
 	for _, r := range c.Nodes {
 		h := r.Health()
@@ -183,6 +183,11 @@ func unresponsiveNodes(c *Cluster) (all []Finding) {
 		f := Finding{Warning, r.Name + " is down or unreachable", next, []string{r.Name}}
 		if isRefusal(": " + r.Failure) {
 			f.Summary, f.Next = splitNext(r.Name + " cannot be checked: " + r.Failure)
+			// etcd's flags often give a node no certificate that the client ports of its peers accept.
+			if r.Connected && r.UsesEtcdFlags() && !c.outside {
+				f.Severity = Notice
+				f.Next = "run arakoon status, which queries each node with your own certificate"
+			}
 		} else if r.Connected {
 			f.Summary = r.Name + " is connected to " + c.Local.Source + ", but its client port does not respond from here"
 			f.Next = "check for a firewall, a tunnel that leads to only one node, or a stalled process or machine"
@@ -194,14 +199,33 @@ func unresponsiveNodes(c *Cluster) (all []Finding) {
 	return all
 }
 
-// unreachableNodes reports voters that are running and able to vote, but whose votes the master
-// cannot count. If there is no master, the local node's view is used.
+// unreachableNodes reports voters that are running and able to vote, but whose votes the master cannot count for
+// another reason than a broken link. If there is no master, the local node's view is used.
 func unreachableNodes(c *Cluster) (all []Finding) {
 	ms := c.membership()
 	for _, r := range c.Nodes {
-		if m := ms.Find(r.Name); m != nil && m.Voter && !m.Votes && r.Response != nil && !r.lacksVote() {
+		m := ms.Find(r.Name)
+		if m != nil && m.Voter && !m.Votes && r.Response != nil && !r.lacksVote() &&
+			!(c.ableToVote(&r) && strings.HasPrefix(m.Note, NoteUnreachable)) {
 			all = append(all, Finding{Warning, fmt.Sprintf("%s is running, but %s cannot count its vote (%s)", r.Name, ms.Source, m.Note),
 				"if this persists, check its log and its messaging port", []string{r.Name}})
+		}
+	}
+	return all
+}
+
+// brokenLinks reports each working voter to which other voters cannot connect. Followers exchange almost no
+// messages, so a broken link between them has no other symptom until the master fails.
+func brokenLinks(c *Cluster) (all []Finding) {
+	for _, to := range c.filter(c.ableToVote) {
+		from := c.names(func(r *Report) bool {
+			return r.Voter && c.belongs(r) && r.Response.Find(to.Name) != nil &&
+				strings.HasPrefix(r.Response.Find(to.Name).Note, NoteUnreachable)
+		})
+		if len(from) > 0 {
+			all = append(all, Finding{Warning, fmt.Sprintf("%s is running, but %s cannot connect to it", to.Name, list(from)),
+				fmt.Sprintf("check the firewall and the route from %s to port %d of %s. The reason is in the log of %s",
+					list(from), to.MessagingPort, to.Name, from[0]), append([]string{to.Name}, from...)})
 		}
 	}
 	return all
