@@ -21,16 +21,31 @@ groups:
           summary: 'No node of {{ $labels.cluster }} reports a master'
           description: 'Without a master, updates and consistent reads fail. Next: run arakoon status to see which nodes are missing or damaged. See "Loss of a majority" in docs/operations/recovery.md.'
 
-      # Clusters of one or two voters tolerate no failure, so the second line also requires a missing vote.
+      # The master computes the first metric like arakoon status. It is absent without a master, if the master cannot
+      # query a connected voter, and in release 0.3.0. The other lines then count the votes that each voter can reach.
       - alert: ArakoonNoVoteToSpare
         expr: |
-          min by (cluster) (arakoon_votes_left <= arakoon_votes_needed
-            and arakoon_votes_left < ignoring (kind) arakoon_members{kind="voter"})
+          max by (cluster) (arakoon_critical_voters) > 0
+            or (min by (cluster) (arakoon_votes_left <= arakoon_votes_needed
+                and arakoon_votes_left < ignoring (kind) arakoon_members{kind="voter"}
+                and arakoon_votes == 1)
+              unless on (cluster) arakoon_critical_voters)
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: '{{ $labels.cluster }} cannot tolerate another failure (available voters: {{ $value }})'
+          summary: '{{ $labels.cluster }} cannot tolerate another failure'
           description: 'One more failure stops updates, if they have not already stopped. Do not restart any other node. Next: run arakoon status.'
+
+      # A broken link between two followers has no other symptom until the master fails.
+      - alert: ArakoonLinkBroken
+        expr: |
+          arakoon_peer_connected == 0 and ignoring (peer) arakoon_votes == 1
+            and on (cluster, peer) label_replace(arakoon_votes == 1, "peer", "$1", "node", "(.*)")
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.node }} of {{ $labels.cluster }} cannot connect to {{ $labels.peer }}, which is running'
+          description: 'Next: run arakoon status to see which failures the cluster still tolerates, and check the firewall and the route to the messaging port.'
 
       - alert: ArakoonVoterWithoutVote
         expr: arakoon_alarms{name="vote"} == 1

@@ -193,6 +193,16 @@ func (b *Bundle) Expires() time.Time {
 // WarnDays is the number of days before a certificate expires at which warnings begin.
 const WarnDays = 30
 
+// NeedsRenewal reports whether the local certificate, which must not be nil, expires within WarnDays.
+//
+// An outside CA often issues short-lived certificates, and renews them automatically after two thirds of their
+// lifetime. Such a certificate needs attention only in the last quarter.
+func (b *Bundle) NeedsRenewal() bool {
+	leaf, end := b.Certificate.Leaf, b.Expires()
+	overdue := time.Until(end) < leaf.NotAfter.Sub(leaf.NotBefore)/4
+	return DaysLeft(end) <= WarnDays && (overdue || IsOwnAuthority(leaf.Issuer))
+}
+
 // DaysLeft returns the number of whole days from now until end. The result is negative once end has
 // passed.
 func DaysLeft(end time.Time) int {

@@ -115,6 +115,19 @@ func TestOpen_ASingleNodeKeepsItsDataOnOtherFreePorts(t *testing.T) {
 	require.ErrorContains(t, err, "the voters [arakoon_0]")
 }
 
+func TestOpen_AcceptsHostNames(t *testing.T) {
+	t.Parallel()
+	var members []node.Member
+	for _, name := range []string{"a", "b"} {
+		members = append(members, node.Member{Name: name, Host: "localhost",
+			ClientPort: nettest.ReservePort(t), MessagingPort: nettest.ReservePort(t)})
+	}
+	a := open(t, node.Config{Name: "a", Dir: t.TempDir(), Members: members})
+	b := open(t, node.Config{Name: "b", Dir: t.TempDir(), Members: members})
+	set(t, a.Client(), "k")
+	requireKey(t, b.Client(), "k")
+}
+
 func TestOpen_ReadsAConfigurationFile(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

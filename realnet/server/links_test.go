@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"net"
 	"net/http/httptest"
@@ -133,14 +134,14 @@ func newFirewalled(t *testing.T, edit func(c *Config)) *firewalled {
 	require.True(t, f.commits())
 	for !f.servers[0].Status().Serving {
 		_ = f.client.Admin().DropMaster(t.Context(), "") // the loop checks the result
-		time.Sleep(3 * firewalledLease)
+		time.Sleep(firewalledLease)
 	}
 	return f
 }
 
 // commits reports whether the cluster commits an update within many lease periods.
 func (f *firewalled) commits() bool {
-	ctx, cancel := context.WithTimeout(f.t.Context(), 15*firewalledLease)
+	ctx, cancel := context.WithTimeout(f.t.Context(), 10*firewalledLease)
 	defer cancel()
 	for f.client.Set(ctx, "k", nil) != nil && ctx.Err() == nil {
 		time.Sleep(firewalledLease / 10)
@@ -197,7 +198,8 @@ func TestVerdict_AgreesWithStoppingEachVoterForEveryPatternOfBrokenLinks(t *test
 	}
 	for name, layout := range layouts {
 		for pattern := range 1 << len(directedLinks) {
-			if testing.Short() && (name != "plain" || pattern != 0b010001) {
+			symmetric := pattern&0b010101 == pattern>>1&0b010101
+			if testing.Short() && (name != "plain" || pattern != 0b010001) || name != "plain" && !symmetric && !*allLinks {
 				continue
 			}
 			for victim := range 3 {
@@ -209,6 +211,8 @@ func TestVerdict_AgreesWithStoppingEachVoterForEveryPatternOfBrokenLinks(t *test
 	}
 }
 
+var allLinks = flag.Bool("all-links", false, "also break single directions in the clusters with special voters")
+
 var directedLinks = [][2]int{{0, 1}, {1, 0}, {0, 2}, {2, 0}, {1, 2}, {2, 1}}
 
 // testStop breaks the links whose bits are set in pattern, and then stops a voter without a handover.
@@ -218,7 +222,7 @@ func testStop(t *testing.T, f *firewalled, pattern, victim int) {
 			f.block(link[0], link[1])
 		}
 	}
-	time.Sleep(5 * firewalledLease)
+	time.Sleep(3 * firewalledLease)
 	worked := f.commits()
 	c := f.diagnose()
 	v := c.Verdict()

@@ -306,7 +306,11 @@ func (c *Config) ClientConfig() (client.Config, error) {
 	}
 	d := p.clientDialer()
 	cfg := client.Config{Cluster: c.ClusterID, TLS: d.TLS, TLSOptional: d.Optional, Dial: d.Connect,
-		Token: c.ProgramToken}
+		Token: c.ProgramToken,
+		// A program that needs a long lease period delays its client as much as its node.
+		DialTimeout:  max(client.DefaultDialTimeout, c.LeasePeriod),
+		ProbeDelay:   max(client.DefaultProbeDelay, c.LeasePeriod/4),
+		StallTimeout: max(client.DefaultStallTimeout, c.LeasePeriod)}
 	for _, n := range c.Nodes {
 		cfg.Nodes = append(cfg.Nodes, client.Node{Name: n.Name, Addresses: n.Addresses(n.ClientPort)})
 	}
@@ -356,7 +360,7 @@ func (p *protection) inspect(files *certs.Files, paths certs.Paths) *certificate
 	st.DaysLeft = certs.DaysLeft(st.Expires)
 	if err := b.Check(p.requiredName()); err != nil && files == p.dialing && !p.cfg.TLS.unverifiedPeers() {
 		st.problems = append(st.problems, fmt.Sprintf("other nodes and clients will refuse this node's certificate: %v", err))
-	} else if st.DaysLeft <= certs.WarnDays {
+	} else if b.NeedsRenewal() {
 		st.problems = append(st.problems, fmt.Sprintf("the certificate expires in %d days, on %s. Next: arakoon tls renew", st.DaysLeft, st.Expires.Format(time.DateOnly)))
 	}
 	if n := p.cfg.Nodes.Find(p.cfg.Name); n != nil && p.cfg.TLS.Service && files == p.service {

@@ -30,6 +30,8 @@ type fault struct {
 var faults = []fault{
 	{"ArakoonNodeDown", "follower killed", votesCluster, kill(victim)},
 	{"ArakoonNoVoteToSpare", "one of three killed", votesCluster, kill(victim)},
+	{"ArakoonLinkBroken", "messaging port on another address", votesCluster, hideMessagingPort},
+	{"ArakoonNoVoteToSpare", "messaging port on another address", votesCluster, hideMessagingPort},
 	{"ArakoonNoMaster", "two of three killed", votesCluster, kill(secondNode, victim)},
 	{"ArakoonVoterWithoutVote", "disk wiped without a majority", votesCluster, wipeWithoutMajority},
 	{"ArakoonIncident", "history given up by a recovery", votesCluster, abandonVictim},
@@ -65,6 +67,18 @@ func kill(nodes ...string) func(*testing.T, *target) {
 			require.NoError(t, c.Kill(node))
 		}
 	}
+}
+
+// hideMessagingPort breaks the links to the victim, but not those from it.
+func hideMessagingPort(t *testing.T, c *target) {
+	const section = "[" + victim + "]\n"
+	const hidden = section + "messaging_listen = 127.0.0.2\n"
+	restartWithChange := func(from, to string) {
+		require.NoError(t, c.Edit(func(text string) string { return strings.Replace(text, from, to, 1) }))
+		c.restart(t, victim)
+	}
+	t.Cleanup(func() { restartWithChange(hidden, section) })
+	restartWithChange(section, hidden)
 }
 
 // wipeWithoutMajority gives the victim an empty disk while no majority exists to restore its vote.

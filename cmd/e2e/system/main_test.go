@@ -35,5 +35,12 @@ func TestMain(m *testing.M) {
 		}
 		return
 	}
+	if file := os.Getenv(busyProgramEnv); file != "" {
+		if err := runBusyProgram(file, os.Args[1]); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			os.Exit(1)
+		}
+		return
+	}
 	harness.Main(m)
 }

@@ -1,11 +1,13 @@
 package clustercmd
 
 import (
+	"errors"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/openvstorage/arakoon-go/cmd/internal/adminclient"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/server/admin"
@@ -48,10 +50,23 @@ func TestStatusPromisesNoPromotionToAFencedNode(t *testing.T) {
 	require.Empty(t, lines(true))
 }
 
+func TestStatusNamesTheReasonForMissingColumns(t *testing.T) {
+	withDigest := admin.StatusPage{Store: admin.StorePage{ContentDigest: "1"}}
+	for want, s := range map[string]nodeStatus{
+		"admin_port is not set":     {adminErr: adminclient.ErrNoAdminPort},
+		"only local connections":    {adminErr: adminclient.ErrLoopbackOnly},
+		"failed: refused":           {adminErr: errors.New("refused")},
+		"the read role on all keys": {},
+		"cannot read its store":     {page: withDigest},
+	} {
+		require.Contains(t, s.whyWithoutData(), want)
+	}
+}
+
 func TestStatusDoesNotBlameTheAdminPortForANodeThatHasJustStarted(t *testing.T) {
 	lines := func(master string, fromAdminPort bool) []string {
 		report := &clusterinfo.Membership{Source: "a", Cluster: "5a0c91e7", Master: master, Health: &clusterinfo.Health{},
-			Members: []clusterinfo.Member{{Name: "a", Votes: true}}}
+			Members: []clusterinfo.Member{{Name: "a", Voter: true, Votes: true}}}
 		c := &diagnosis.Cluster{Local: report, Nodes: []diagnosis.Report{{Member: report.Members[0], Response: report}}}
 		return nodeLines(c, []nodeStatus{{fromAdminPort: fromAdminPort}})
 	}

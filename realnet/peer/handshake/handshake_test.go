@@ -130,3 +130,14 @@ func TestIntroduction_OfARecoveredClusterRoundTrips(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, want, got)
 }
+
+func TestIntroduction_CarriesTheHashOfAProgramsToken(t *testing.T) {
+	for _, recovered := range []bool{false, true} {
+		want := introduction
+		want.Program = TokenHash{1, 31: 1}
+		want.Recovered = recovered
+		got, err := ReadIntroduction(bytes.NewReader(AppendIntroduction(nil, want)))
+		require.NoError(t, err)
+		require.Equal(t, want, got)
+	}
+}
