@@ -137,7 +137,7 @@ func (r *Replica) waitingFor(now core.Time) Wait {
 		return Wait{Reason: WaitFirstVoter}
 	case n.Vote() == core.VoteNewDisk:
 		return Wait{Reason: WaitVoteNewDisk}
-	case len(missing) > 0:
+	case len(missing) > 0 && n.Role() != core.RoleLearner: // a learner needs no confirmation, and asks for none
 		return Wait{Reason: WaitConfirmation, Names: missing}
 	case n.Starting():
 		return Wait{Reason: WaitStarting, Names: n.Unanswered()}

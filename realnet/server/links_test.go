@@ -182,6 +182,35 @@ func TestVerdict_NamesABrokenLinkBetweenFollowers(t *testing.T) {
 	})
 }
 
+// The learner receives the identity of the cluster before all voters have stored it, and never asks again.
+func TestVerdict_ALearnerThatStartsWithTheVotersIsHealthy(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := newFirewalled(t, func(c *Config) {
+			c.Nodes[2].Learner = true
+			if c.Name == "n1" {
+				c.Environment.Observer = slowReceiver{}
+			}
+		})
+		time.Sleep(3 * firewalledLease)
+		v := f.diagnose().Verdict()
+		require.Equal(t, diagnosis.StateHealthy, v.State, "%+v", v)
+	})
+}
+
+// slowReceiver delays the messages with which a node learns of the bootstrap.
+type slowReceiver struct{}
+
+func (slowReceiver) Applied(core.Instance, core.Value) {}
+func (slowReceiver) Traced(core.Event)                 {}
+func (slowReceiver) Sent(string, core.Message)         {}
+
+func (slowReceiver) Received(_ string, m core.Message) {
+	if identity, ok := m.(*core.Identity); ok && identity.Genesis != nil {
+		time.Sleep(firewalledLease / 10)
+	}
+}
+
 // Each of the six directed links is either broken or not. The servers themselves decide whether updates continue.
 func TestVerdict_AgreesWithStoppingEachVoterForEveryPatternOfBrokenLinks(t *testing.T) {
 	t.Parallel()

@@ -97,7 +97,7 @@ func (l *eventLoop) serve(s *session) bool {
 func (l *eventLoop) handle(s *session, request []byte) bool {
 	r, err := wire.DecodeRequest(request)
 	switch {
-	case err != nil:
+	case err != nil, s.checkToken() != nil:
 		return false
 	case r.Update != nil:
 		// If read responses are still buffered, the update's response could overtake them, so the

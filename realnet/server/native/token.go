@@ -78,9 +78,6 @@ func (s *session) useToken(token string) {
 	s.slot.Reassign(s.server.slotCaller(s.user))
 	s.account.Close()
 	s.openAccount()
-	if s.user != command.Program {
-		s.loop = nil // the fast path does not call checkToken
-	}
 }
 
 // errTokenChanged has the same code as an eviction, which makes the client connect again.
@@ -96,10 +93,11 @@ var errUnknownProgram = &command.Error{Code: command.CodeMaxConnections,
 // expire while its session is open.
 func (s *session) checkToken() *command.Error {
 	t := s.userToken
+	if t == nil {
+		return nil
+	}
 	policy := s.server.backend.Policy()
 	switch {
-	case t == nil:
-		return nil
 	case s.user != command.Program && !policy.Open() && s.claimsProgram(policy, t.text):
 		return errUnknownProgram
 	case policy == t.checked:
