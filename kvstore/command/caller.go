@@ -78,10 +78,8 @@ func NeedsVersion(u Update) byte {
 	_, isCall := bare.(AuthCall)
 	_, pins := bare.(SetCertificates)
 	switch {
-	case as.Password != "":
-		return PasswordSince
-	case as.User == Program:
-		return ProgramSince
+	case as.Password != "" || as.User == Program:
+		return max(PasswordSince, ProgramSince)
 	case isCall || as.Certificate.Issued != 0 || wrapped.Certificate.Issued != 0 || wrapped.Time != 0:
 		return AuthCallSince
 	case isWrapped || pins || as.Certificate.Key != "":

@@ -24,7 +24,7 @@ func waitCanStop(ctx context.Context, c *client.Client, cfg *config.Config, name
 	var why error
 	var applied uint64 // by the master at its first response
 	for ctx.Err() == nil {
-		cluster := diagnose(nodeStatuses(ctx, c, cfg, clientPortOnly))
+		cluster := diagnose(nodeStatuses(ctx, c, cfg, true))
 		if cluster.Local.Serving {
 			applied = cmp.Or(applied, cluster.Local.Health.Applied)
 		}

@@ -66,7 +66,7 @@ recover all data. After --restore, updates wait until that datacentre has caught
 
 func showLocality(ctx context.Context, a *term.App) error {
 	return connect.WithMembers(ctx, a, nil, func(ctx context.Context, c *client.Client, cfg *config.Config) error {
-		return printLocality(a, nodeStatuses(ctx, c, cfg, briefPage))
+		return printLocality(a, nodeStatuses(ctx, c, cfg, true))
 	})
 }
 

@@ -25,7 +25,7 @@ func nodeStatusCommand(a *term.App) *cobra.Command {
 		Short:  `Replaced by "arakoon status NODE"`,
 		Hidden: true,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return showStatus(cmd.Context(), a, args, watch, briefPage, func(cfg *config.Config, all []nodeStatus) error {
+			return showStatus(cmd.Context(), a, args, watch, true, func(cfg *config.Config, all []nodeStatus) error {
 				return printNodes(cmd.Context(), a, cfg, all, args, nil)
 			})
 		},

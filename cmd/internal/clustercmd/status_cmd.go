@@ -62,12 +62,10 @@ of a node. Each link that the command prints works only once. Keep it secret.`,
 			case len(args) == 0 && !checks.complete():
 				return term.UsageErrorf("--level and --exclude select the readiness checks of a node: specify NODE")
 			}
-			if len(args) > 0 {
-				return showStatus(cmd.Context(), a, args, watch, briefPage, func(cfg *config.Config, all []nodeStatus) error {
+			return showStatus(cmd.Context(), a, args, watch, len(args) > 0, func(cfg *config.Config, all []nodeStatus) error {
+				if len(args) > 0 {
 					return printNodes(cmd.Context(), a, cfg, all, args, &checks)
-				})
-			}
-			return showStatus(cmd.Context(), a, nil, watch, fullPage, func(cfg *config.Config, all []nodeStatus) error {
+				}
 				return printStatus(a, cfg, all)
 			})
 		},
@@ -81,14 +79,13 @@ of a node. Each link that the command prints works only once. Keep it secret.`,
 }
 
 // showStatus queries the members and the named nodes, and passes the results to show. If watch is set, it
-// repeats both steps until ctx is done.
+// repeats both steps until ctx is done. If brief is set, the results contain no digests.
 func showStatus(
-	ctx context.Context, a *term.App, named []string, watch bool, d detail,
-	show func(*config.Config, []nodeStatus) error,
+	ctx context.Context, a *term.App, named []string, watch, brief bool, show func(*config.Config, []nodeStatus) error,
 ) error {
 	for {
 		err := connect.WithMembers(ctx, a, named, func(limited context.Context, c *client.Client, cfg *config.Config) error {
-			all := nodeStatuses(limited, c, cfg, d)
+			all := nodeStatuses(limited, c, cfg, brief)
 			if ctx.Err() != nil {
 				return term.Silent(ctx.Err()) // the nodes would be reported as down
 			}

@@ -32,17 +32,8 @@ type nodeStatus struct {
 	adminErr      error // the reason why page is missing or brief
 }
 
-// detail selects how much nodeStatuses requests from each node.
-type detail int
-
-const (
-	clientPortOnly detail = iota
-	briefPage             // without digests
-	fullPage
-)
-
-// nodeStatuses queries all nodes of cfg concurrently.
-func nodeStatuses(ctx context.Context, c *client.Client, cfg *config.Config, d detail) []nodeStatus {
+// nodeStatuses queries all nodes of cfg concurrently. If brief is set, the results contain no digests.
+func nodeStatuses(ctx context.Context, c *client.Client, cfg *config.Config, brief bool) []nodeStatus {
 	ctx, cancel := context.WithTimeout(ctx, connect.PingTimeout)
 	defer cancel()
 	all := make([]nodeStatus, len(cfg.Nodes))
@@ -50,9 +41,7 @@ func nodeStatuses(ctx context.Context, c *client.Client, cfg *config.Config, d d
 	for i := range cfg.Nodes {
 		wg.Go(func() {
 			all[i].queryClientPort(ctx, c, cfg, &cfg.Nodes[i])
-			if d != clientPortOnly {
-				all[i].adminErr = all[i].queryAdminPort(ctx, cfg, &cfg.Nodes[i], d == briefPage)
-			}
+			all[i].adminErr = all[i].queryAdminPort(ctx, cfg, &cfg.Nodes[i], brief)
 		})
 	}
 	wg.Wait()

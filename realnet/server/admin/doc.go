@@ -26,7 +26,7 @@
 //	requests.go                           admin requests (POST)
 //	watch.go                              streaming the changes under a prefix as JSON lines
 //	statuspage.go, status.go              the JSON types of /statusz, and the code that fills them
-//	members.go, votes.go                  the membership, and how many more failures the cluster tolerates
+//	members.go, votes.go                  the membership, and the votes that this node can count
 //	health.go, metrics.go                 /livez, /readyz and /metrics
 //	admission.go                          the metrics of the admission controller
 //	etcd.go                               the etcd sections of /statusz and /metrics

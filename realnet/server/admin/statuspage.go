@@ -50,8 +50,8 @@ type StatusPage struct {
 	Vote        string `json:"vote"`
 	VotesLeft   int    `json:"votes_left"`   // number of voters that are reachable and able to vote
 	VotesNeeded int    `json:"votes_needed"` // size of a majority
-	// Votes is a warning that names the voters that are currently unable to vote, and states how
-	// many more failures the cluster tolerates. It is empty if there are no such voters.
+	// Votes is a warning that names the voters that are currently unable to vote.
+	// It is empty if there are no such voters.
 	Votes       string `json:"votes"`
 	Incarnation string `json:"incarnation"`
 	Cluster     string `json:"cluster_incarnation"`

@@ -15,13 +15,7 @@ type votes struct {
 	Left   int // number of voters that are reachable and able to vote
 	Needed int // size of a majority, the minimum for elections and updates
 	// Without lists the voters that cannot vote, each with the reason.
-	Without []string
-	// recoverable is the number of voters that cannot vote now but still have their disks. They can
-	// vote again without help from a majority.
-	recoverable int
-	// repairing is the number of reachable voters that are repairing their logs. They can do so
-	// without a majority, unless undecided is set.
-	repairing int
+	Without   []string
 	undecided *core.Undecided
 }
 
@@ -35,12 +29,8 @@ func countVotes(st *replica.Status, connected func(name string) bool) votes {
 	for _, w := range st.Votes {
 		switch {
 		case w.Vote.Lost():
-			if w.Vote == core.VoteDamaged {
-				v.repairing++
-			}
 			v.Without = append(v.Without, w.Name+": "+w.Vote.String())
 		case w.Name != st.Name && !connected(w.Name):
-			v.recoverable++
 			v.Without = append(v.Without, w.Name+": unreachable")
 		default:
 			v.Left++
@@ -49,26 +39,18 @@ func countVotes(st *replica.Status, connected func(name string) bool) votes {
 	return v
 }
 
-// String describes how many more failures the cluster tolerates, or how to recover if the majority
-// is already lost. It returns "" if all voters can vote.
+// String lists the voters that cannot vote, or returns "" if there are none. It leaves the fault tolerance and the
+// remedy to package diagnosis, because one node cannot tell a stopped voter from a broken link.
 func (v votes) String() string {
-	without := strings.Join(v.Without, ", ")
-	switch spare := v.Left - v.Needed; {
+	text := fmt.Sprintf("%d of %d voters can vote (%s), and %d are needed", v.Left, v.All,
+		strings.Join(v.Without, ", "), v.Needed)
+	switch {
 	case v.undecided != nil:
 		return advice.Undecided(v.undecided)
 	case v.Left == v.All:
 		return ""
-	case spare > 0:
-		return fmt.Sprintf("%d of %d voters can vote (%s): updates stop after %d more failures", v.Left, v.All, without, spare+1)
-	case spare == 0:
-		return fmt.Sprintf("%d of %d voters can vote (%s): one more failure stops updates", v.Left, v.All, without)
-	case v.Left+v.repairing >= v.Needed:
-		return fmt.Sprintf("only %d of %d voters can vote (%s), and %d are needed. Next: wait while the damaged logs are repaired. If an entry cannot be recovered, arakoon status names its instance",
-			v.Left, v.All, without, v.Needed)
-	case v.Left+v.repairing+v.recoverable < v.Needed:
-		return fmt.Sprintf("only %d of %d voters can vote (%s), and %d are needed. Next: find the data directories that last voted (check for a missing mount, or a mount that hides them). If they are lost, stop the surviving node and run arakoon cluster recover on it: see \"Loss of a majority\" in docs/operations/recovery.md",
-			v.Left, v.All, without, v.Needed)
-	default:
-		return fmt.Sprintf("only %d of %d voters can vote (%s), and %d are needed. Next: bring back the missing voters, each with its own disk, or repair the connections to those that are running. If they are lost for good, stop a surviving node and run arakoon cluster recover on it", v.Left, v.All, without, v.Needed)
+	case v.Left < v.Needed:
+		return "only " + text + ". Next: run arakoon status, which names the cause and the remedy"
 	}
+	return text
 }

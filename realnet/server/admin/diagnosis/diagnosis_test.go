@@ -1,6 +1,8 @@
 package diagnosis
 
 import (
+	"os"
+	"regexp"
 	"slices"
 	"testing"
 	"time"
@@ -93,7 +95,7 @@ func TestDiagnosis(t *testing.T) {
 		{3, []event{func(c *Cluster) { c.Nodes[2].Response = nil }}, "c is connected to a, but its client port does not respond from here. Next:", spareNone},
 		{3, []event{func(c *Cluster) { c.Local, c.Nodes[0].Response, c.Nodes[2].Response = c.Nodes[1].Response, nil, nil }}, "a is connected to b, but", "Unknown"},
 		{3, []event{func(c *Cluster) { c.Local.Members[2].Votes, c.Local.Members[2].Note = false, "unreachable" }}, "c is running, but a cannot connect to it. Next: check the firewall", "If b fails, updates and consistent reads stop: the other"},
-		{3, []event{func(c *Cluster) { c.Local.Members[2].Votes, c.Local.Members[2].Note = false, "new disk" }}, "c is running, but a cannot count its vote (new disk)", spareOne},
+		{3, []event{func(c *Cluster) { c.Local.Members[2].Votes, c.Local.Members[2].Note = false, "new disk" }}, "c is running, but a cannot count its vote (new disk)", "If b fails"},
 		{3, []event{cut(1, 2)}, "c is running, but b cannot connect to it", "If a fails, updates and consistent reads stop: the other voters cannot"},
 		{5, []event{cut(1, 2)}, "c is running, but b cannot connect to it", "Any 2 voters"},
 		{5, []event{cut(1, 2), cut(1, 3)}, "c is running, but b cannot connect to it", spareOne},
@@ -150,6 +152,10 @@ func TestDiagnosis_NeverAdvisesWaitingForALostMajority(t *testing.T) {
 		happen(c)
 	}
 	require.Contains(t, c.Findings()[0].Next, "arakoon cluster recover")
+	page, err := os.ReadFile("../../../../docs/operations/recovery.md")
+	require.NoError(t, err)
+	section := regexp.MustCompile(`see "(.+)" in docs/operations/recovery.md`).FindStringSubmatch(c.Findings()[0].Next)
+	require.Contains(t, string(page), "\n## "+section[1]+"\n")
 	for _, f := range c.Findings() {
 		require.NotContains(t, f.Next, "wait", f.Summary)
 	}

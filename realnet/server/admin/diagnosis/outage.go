@@ -25,10 +25,11 @@ func (c *Cluster) linked(a, b *Report) bool {
 // intact is the link of a cluster without any fault.
 func intact(a, b *Report) bool { return a.Voter && b.Voter }
 
-// connects reports whether the node, which must have responded, can send messages to the voter other.
+// connects reports whether the node, which must have responded, can send messages to the voter other. A master must
+// also count its vote. A follower learns too late that another one has regained its vote.
 func (r *Report) connects(other *Report) bool {
 	m := r.Response.Find(other.Name)
-	return m != nil && m.Voter && !strings.HasPrefix(m.Note, NoteUnreachable)
+	return m != nil && (m.Votes || m.Voter && !r.Response.Serving && !strings.HasPrefix(m.Note, NoteUnreachable))
 }
 
 // These are the results of outage, apart from those that name a datacentre.
@@ -82,8 +83,8 @@ func (c *Cluster) mayLead(r *Report) bool {
 
 // inRequiredDatacentre reports whether the node is a voter in a datacentre that must acknowledge every update.
 func (c *Cluster) inRequiredDatacentre(r *Report) bool {
-	m := c.membership()
-	return r.Voter && m.Rule == core.RuleLocality.String() && !slices.Contains(m.Health.Waived, r.Datacentre)
+	return r.Voter && c.membership().Rule == core.RuleLocality.String() &&
+		!slices.Contains(c.masterHealth().Waived, r.Datacentre)
 }
 
 // maxTolerated limits the combinations that tolerated examines. It is the tolerance of core.MaxVoters voters.
