@@ -253,6 +253,7 @@ func testStop(t *testing.T, f *firewalled, pattern, victim int) {
 	}
 	time.Sleep(3 * firewalledLease)
 	worked := f.commits()
+	time.Sleep(firewalledLease / 10) // a master that was just elected publishes its status after the response
 	c := f.diagnose()
 	v := c.Verdict()
 	name := f.servers[victim].cfg.Name
