@@ -156,7 +156,7 @@ func (g *Gate) Open(user string, remote net.Addr, hasRole func() bool) *Account 
 	conn := g.controller.Open(client)
 	conn.Known = user != command.Anonymous || g.controller.Knows(address)
 	return &Account{gate: g, remote: remote.String(), hasRole: hasRole, conn: conn,
-		id: ClientID{User: printable(user), Address: address}}
+		id: ClientID{User: user, Address: address}}
 }
 
 // Knows reports whether a node, or a user with a role, has authenticated from a host on any port.

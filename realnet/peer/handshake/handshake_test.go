@@ -89,7 +89,8 @@ func FuzzHandshake(f *testing.F) {
 	})
 }
 
-var introduction = Introduction{Identity{FingerprintOf(core.Incarnation{1}), "10.0.0.1 messaging=1"}, [16]byte{2}, NameInUse, false}
+var introduction = Introduction{Identity{FingerprintOf(core.Incarnation{1}), "10.0.0.1 messaging=1"}, [16]byte{2}, NameInUse, false,
+	TokenHash{}}
 
 func TestIntroduction_RoundTripAndWrongBytes(t *testing.T) {
 	whole := AppendIntroduction(nil, introduction)
@@ -128,4 +129,15 @@ func TestIntroduction_OfARecoveredClusterRoundTrips(t *testing.T) {
 	got, err := ReadIntroduction(bytes.NewReader(AppendIntroduction(nil, want)))
 	require.NoError(t, err)
 	require.Equal(t, want, got)
+}
+
+func TestIntroduction_CarriesTheHashOfAProgramsToken(t *testing.T) {
+	for _, recovered := range []bool{false, true} {
+		want := introduction
+		want.Program = TokenHash{1, 31: 1}
+		want.Recovered = recovered
+		got, err := ReadIntroduction(bytes.NewReader(AppendIntroduction(nil, want)))
+		require.NoError(t, err)
+		require.Equal(t, want, got)
+	}
 }

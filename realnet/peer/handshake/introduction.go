@@ -55,7 +55,12 @@ type Introduction struct {
 	// Recovered is set by a listener whose cluster has ancestors. The dialler must then send an
 	// Origin, even if it was refused.
 	Recovered bool
+	// Program is set by a listener that runs inside a program, from protocol version 8.
+	Program TokenHash
 }
+
+// TokenHash is the SHA-256 hash of a secret token. The zero value means that there is no token.
+type TokenHash [sha256.Size]byte
 
 // Sign sets Proof to an HMAC that is keyed with the secret IDs (incarnations) of the cluster and of
 // the receiving node. The HMAC covers the hello and the identity, so an eavesdropper cannot reuse
@@ -77,6 +82,9 @@ func (in *Introduction) Signed(h Hello, cluster, own core.Incarnation) bool {
 // AppendIntroduction appends the wire encoding of in to dst.
 func AppendIntroduction(dst []byte, in Introduction) []byte {
 	b := le.AppendText(slices.Concat([]byte{byte(in.Refusal)}, in.Disk[:], in.Proof[:]), in.Address)
+	if in.Program != (TokenHash{}) {
+		b = append(b, in.Program[:]...)
+	}
 	if in.Recovered {
 		b = append(b, 1)
 	}
@@ -94,6 +102,9 @@ func ReadIntroduction(src io.Reader) (in Introduction, err error) {
 	copy(in.Disk[:], r.Take(len(in.Disk)))
 	copy(in.Proof[:], r.Take(len(in.Proof)))
 	in.Address = r.Text()
+	if len(r.Rest) >= len(in.Program) {
+		copy(in.Program[:], r.Take(len(in.Program)))
+	}
 	in.Recovered = len(r.Rest) == 1 && r.Rest[0] == 1
 	if _, err := address.ParseAnnounced(in.Address); err != nil || r.Failed || len(r.Rest) != 0 && !in.Recovered {
 		return Introduction{}, ErrMalformed

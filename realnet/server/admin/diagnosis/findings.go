@@ -52,7 +52,7 @@ var checks = []check{
 	eachHealth(sizeExceeded),
 	eachHealth(incidents), reported(Critical, fenced),
 	reported(Warning, refusedByTLS), eachHealth(hanging), idleStandby, unresponsiveNodes, withoutVotes,
-	unreachableNodes, detachedLearners, eachHealth(damaged),
+	brokenLinks, unreachableNodes, detachedLearners, eachHealth(damaged),
 	eachHealth(diskNearlyFull), reported(Warning, backupProblem), eachHealth(backupTrouble), partialBackup,
 	eachHealth(tooLarge), reported(Warning, otherProblems), reported(Warning, waiting),
 	unfinishedLoads, membershipChange, reservations, eachHealth(behind), waivedDatacentres,
