@@ -234,8 +234,8 @@ func TestUsers_AuthCallsAndRevocationsAgreeWithModel(t *testing.T) {
 }
 
 func TestGrows_UnwrapsUpdateAs(t *testing.T) {
-	require.True(t, grows(command.UpdateAs{Update: set("k", "v")}))
-	require.False(t, grows(command.UpdateAs{Update: command.SetToken{Hash: tokenHash}}))
+	require.True(t, grows(command.UpdateAs{Update: set("k", "v")}, nil))
+	require.False(t, grows(command.UpdateAs{Update: command.SetToken{Hash: tokenHash}}, nil))
 }
 
 func TestUsers_AnUpdateOfARevokedCertificateIsDeniedInLogOrder(t *testing.T) {

@@ -59,8 +59,7 @@ func grows(u command.Update, live *View) bool {
 		return grows(u.Update, live)
 	case command.MVCCUpdate:
 		request, err := mvcc.Decode(u.Request)
-		return err == nil && mvcc.Grows(request) &&
-			(live == nil || live.mvcc == nil || mvcc.Lengthens(live.MVCC(), request))
+		return err == nil && mvcc.Grows(request) && (live == nil || mvcc.Lengthens(live.MVCC(), request))
 	default:
 		return false
 	}

@@ -40,6 +40,8 @@ type journal struct {
 	totalWork int64
 	live      int // views not released
 	viewed    int // live views at the time when a snapshot was adopted
+
+	workPerApply int64 // increase of totalWork for each instance
 }
 
 // kept is the content of a checkpoint.
@@ -135,6 +137,7 @@ func (j *journal) Apply(t core.Transition, _ bool) ([]any, error) {
 	j.Log = t.After
 	var results []any
 	j.work = nil
+	j.totalWork += j.workPerApply
 	for k, u := range t.Updates {
 		if strings.HasPrefix(string(u), "costly") {
 			j.work = append(j.work, core.UpdateWork{Index: k, Work: 100 << 20})

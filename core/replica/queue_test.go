@@ -335,3 +335,22 @@ func TestDeadline_ALongOneOutlastsTheRequestTimeoutInTheQueueOfTheMaster(t *test
 	}
 	b.requireRanOnce("costly")
 }
+
+func TestResponse_WorkingIsTheUpdatesShareOfItsApplyJob(t *testing.T) {
+	b := newBench(t, 1)
+	r := b.nodes[b.elect()]
+	b.until("idle", r.idle)
+	b.sms[0].workPerApply = 400 << 20 // four times the work of a costly update
+	r.Submit(Request{Update: []byte("costly"), Tag: "costly"})
+	r.Submit(Request{Update: []byte("cheap"), Tag: "cheap"})
+	b.hold[0] = true
+	b.until("an apply job", func() bool {
+		b.runHeld(0, JobSync)
+		return b.holds(JobApply, 0)
+	})
+	b.now = b.now.Add(100 * time.Millisecond)
+	b.runHeld(0, JobApply)
+	b.hold[0] = false
+	require.Equal(t, 25*time.Millisecond, b.await("costly").Working)
+	require.Zero(t, b.await("cheap").Working)
+}

@@ -3,15 +3,20 @@ package replica
 import (
 	"math"
 	"sync/atomic"
+	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
 )
 
 const (
-	// measureStepKeys is the number of keys that one job measures.
-	measureStepKeys = 16 << 10
+	// One job measures as many keys as fit into measureStepBytes, if each of them takes measureKeyBytes.
+	measureStepBytes = 4 << 20
+	measureKeyBytes  = 256
 	// measureRestFactor is the ratio between the pause after a measurement and its duration.
 	measureRestFactor = 4
+	// maxMeasureRest limits that pause. A stalled disk or a suspended process can prolong a measurement by any amount,
+	// and the node would afterwards ignore all deletions for four times as long.
+	maxMeasureRest = time.Minute
 	// remeasureDivisor determines the fraction of the limit by which the reported size may be too low.
 	remeasureDivisor = 16
 )
@@ -88,7 +93,7 @@ func (l *sizeLimiter) start(now core.Time) {
 	}
 	step := *l.running
 	view := l.r.sm.View()
-	keys := max(l.r.log.StepBytes(measureStepKeys), 1)
+	keys := max(l.r.log.StepBytes(measureStepBytes)/measureKeyBytes, 1)
 	var bytes int64
 	var err error
 	run := func() { bytes, step.next, err = view.MeasureData(step.next, keys) }
@@ -110,7 +115,7 @@ func (l *sizeLimiter) finishStep(now core.Time, m *measurement, err error) {
 	default:
 		l.running = nil
 		l.last = m
-		l.restEnd = now.Add(measureRestFactor * now.Sub(m.startedAt))
+		l.restEnd = now.Add(min(measureRestFactor*now.Sub(m.startedAt), maxMeasureRest))
 	}
 }
 

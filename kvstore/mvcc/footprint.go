@@ -31,16 +31,19 @@ func Grows(request Request) (grows bool) {
 }
 
 // Lengthens reports whether request has a put, in any branch, that would create a key in r or make its value longer. A
-// key that cannot be read counts as missing.
+// key that cannot be read counts as missing. r is nil for a store that is not enabled yet, which has no keys.
 func Lengthens(r Reader, request Request) (lengthens bool) {
-	s := open(r, unbounded, 0)
-	walk(request, func(r Request) {
-		if put, isPut := r.(Put); isPut && !lengthens {
-			old := s.load(put.Key, currentPrefix+put.Key)
-			lengthens = old.Version == 0 || len(put.Value) > old.valueLen
+	walk(request, func(step Request) {
+		if put, isPut := step.(Put); isPut && !lengthens {
+			lengthens = r == nil || open(r, unbounded, 0).lengthens(put)
 		}
 	})
 	return lengthens
+}
+
+func (s *state) lengthens(put Put) bool {
+	old := s.load(put.Key, currentPrefix+put.Key)
+	return old.Version == 0 || len(put.Value) > old.valueLen
 }
 
 // Footprint lists the permissions that a request requires, across all branches of a transaction.

@@ -30,6 +30,7 @@ type node struct {
 	reads       readState
 	branch      branchState
 	start       startState
+	size        sizeState
 
 	// These fields outlive a process.
 	images          imageState

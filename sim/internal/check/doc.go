@@ -50,6 +50,7 @@
 //	archive_restore.go              the points that are advertised as restorable
 //	response.go, forward.go         deadlines for responses, and valid reasons for errors
 //	overload.go                     fairness, early rejection and flow control
+//	sizelimit.go                    the limit on the size of the live data
 //	failstop.go                     valid reasons for a process to exit
 //	nowork.go                       work that an event loop iteration has left undone
 //	bounds.go                       limits on queues, jobs and files

@@ -108,6 +108,7 @@ func (c *Checker) Exiting(of *cluster.Node) {
 	n.reads = readState{}
 	n.branch = branchState{}
 	n.start = startState{}
+	n.size = sizeState{}
 	n.retention.fetchedAt = 0
 	n.retention.dirtySince = 0
 	clear(n.archiving.logReads[:])
@@ -200,6 +201,7 @@ func (c *Checker) Flushed(of *cluster.Node, inputs []cluster.Input, out *replica
 	n.noteQueueAdvances()
 	n.checkFirstState()
 	n.checkArchiveStatus(n.ClockFn(), inputs)
+	n.noteSize(inputs, out)
 }
 
 // Emitting implements cluster.LoopObserver.
@@ -332,6 +334,11 @@ func (c *Checker) Served(of *cluster.Node, r *cluster.Request, v *kvstore.View, 
 	default:
 		n.checkConsistentRead(v, i)
 	}
+}
+
+// Validated implements cluster.RequestObserver.
+func (c *Checker) Validated(n *cluster.Node, r *cluster.Request, err error) {
+	c.node(n).checkValidation(r.Op.Update, err)
 }
 
 // Acknowledged implements cluster.RequestObserver.

@@ -47,6 +47,7 @@ type liveness struct {
 	lossyCampaigns uint64           // election campaigns of nodes that need a repair
 	quiescence     quiescence
 	archive        archiveCatchUp
+	sizesDue       int64 // time by which the nodes must have measured their data, or 0 if none was awaited
 
 	changedAt core.Instance // instance of the latest change of membership or protocol version
 	changes   int           // changes of membership or protocol version since the last fault
@@ -84,6 +85,7 @@ func (l *liveness) Restart() {
 		l.extended = false
 		l.quiescence = quiescence{}
 		l.archive = archiveCatchUp{}
+		l.sizesDue = 0
 		l.changes = 0
 		l.draining = false
 		l.changedAt = l.W.Truth.Log.LastChange()
@@ -279,8 +281,10 @@ func (l *liveness) Probe() {
 	missing := l.missing()
 	stalled := l.silentlyStalled()
 	if l.acked && missing == "" && stalled == "" && l.idle() && !l.hasOldJobs() && w.Now > w.Net.LateUntil {
-		if l.awaitsArchive() {
-			l.Deadline = max(l.Deadline, w.Now+recoveryTime(w)) // the archiver keeps proposing entries
+		if l.awaitsArchive() || l.awaitsSizes() {
+			// Both waits have their own deadline. Meanwhile, the archiver keeps proposing entries, and a
+			// measurement may find damage.
+			l.Deadline = max(l.Deadline, w.Now+recoveryTime(w))
 			l.W.ScheduleProbe()
 			return
 		}

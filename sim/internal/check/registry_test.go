@@ -49,6 +49,7 @@ var cases = map[string][]oracle.Case{ // the cases are independent
 	"locality":          localityCases,
 	"no-work-left":      noWorkLeftCases,
 	"log-time":          logTimeCases,
+	"size-limit":        sizeLimitCases,
 	"fair-turns":        fairTurnCases,
 	"early-rejection":   earlyRejectionCases,
 	"flow-control":      flowControlCases,

@@ -472,7 +472,7 @@ func (n *Node) HandleResponse(a *replica.Response) {
 		n.finishAdmin(r, a.Err)
 	case r.isRefusal(a.Err):
 		r.Refused = a.Err.Error()
-		r.finalRefusal = isVersionRefusal(a.Err) || r.isRejection(a.Err)
+		r.finalRefusal = isVersionRefusal(a.Err) || r.isRejection(a.Err) || errors.Is(a.Err, replica.ErrSizeLimit)
 		n.W.Coverage.refused(r, a.Err)
 		if r.Op.Update != nil && !r.refusalImplied {
 			n.Truth.Submissions.Refused(r.Encoded)
@@ -518,7 +518,7 @@ var refusals = []struct {
 	{replica.ErrNotMaster, MarkErrNotMaster}, {replica.ErrNoMaster, MarkErrNoMaster}, {replica.ErrBusy, MarkErrBusy},
 	{replica.ErrRemoved, MarkErrRemoved}, {replica.ErrDiskFull, MarkErrDiskFull}, {replica.ErrNoView, MarkErrNoView},
 	{replica.ErrReadOnly, MarkErrReadOnly}, {replica.ErrBehind, MarkErrBehind}, {replica.ErrCancelled, MarkErrCancelled},
-	{replica.ErrRejected, MarkErrRejected},
+	{replica.ErrRejected, MarkErrRejected}, {replica.ErrSizeLimit, MarkErrSizeLimit},
 }
 
 // isRefusal reports whether err states that r was not executed, and is possible for such a request.

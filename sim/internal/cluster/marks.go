@@ -99,6 +99,11 @@ const (
 	MarkErrBehind
 	MarkErrCancelled
 	MarkErrRejected
+	MarkErrSizeLimit
+	MarkSizeCleared
+	MarkSizeOverwrite
+	MarkSizeDiscarded
+	MarkSizeSteps
 	markEnd
 )
 
@@ -202,6 +207,11 @@ var markTable = [markEnd]markInfo{
 	MarkErrBehind:          {"err-behind", "an update was refused because its node is far behind", 350},
 	MarkErrCancelled:       {"err-cancelled", "an update was refused because its client has cancelled it", 165},
 	MarkErrRejected:        {"err-rejected", "an update was refused because only the master found it invalid", 0},
+	MarkErrSizeLimit:       {"err-size-limit", "an update was refused because the data exceeds its size limit", 0},
+	MarkSizeCleared:        {"size-cleared", "a node measured that its data no longer exceeds the size limit", 0},
+	MarkSizeOverwrite:      {"size-overwrite", "a node accepted an overwrite while its data exceeded the size limit", 0},
+	MarkSizeDiscarded:      {"size-discarded", "a node discarded the measured size of a store that it had replaced", 0},
+	MarkSizeSteps:          {"size-steps", "the measurement of one key space took several steps", 0},
 	MarkQuietPeriod:        {"truce", "a cluster recovered in a quiet period and fault injection resumed", 741},
 }
 

@@ -107,6 +107,7 @@ func (n *Node) Config() replica.Config {
 	}
 	cfg.Core.ProcessID = cfg.Core.Seed
 	cfg.RecentReopens = n.recentReopens
+	cfg.MaxDataBytes = w.Opts.SizeLimitOf(n.Seat)
 	w.Opts.ApplyRoles(&cfg.Core)
 	n.applyConfigFile(&cfg.Core)
 	w.Opts.ApplyStorage(&cfg)

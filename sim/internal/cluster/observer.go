@@ -104,6 +104,8 @@ type RequestObserver interface {
 	ReadApproved(n *Node, i core.Instance)
 	// Served is called when a read of any kind uses v as the state at instance i.
 	Served(n *Node, r *Request, v *kvstore.View, i core.Instance)
+	// Validated is called with the result of Replica.Validate, before the update is passed to the replica.
+	Validated(n *Node, r *Request, err error)
 	// Acknowledged is called when a node acknowledges an update that was applied at r.Instance.
 	Acknowledged(n *Node, r *Request)
 	// BackupRead is called with a backup file that an operator has read from n, or with the error that

@@ -129,6 +129,7 @@ type Truth struct {
 	StepDowns    oracle.StepDownBackoff
 	Preferred    oracle.PreferredBackoff
 	Reference    *oracle.Reference
+	LiveData     *oracle.LiveData
 	Digests      oracle.Digests
 	Cache        *tree.Cache // page cache shared by the stores opened on disk images
 
@@ -162,6 +163,7 @@ func (t *Truth) setChosenLog(g *oracle.ChosenLog, opts *config.Options) {
 	t.Members.Log = g
 	t.Locality = oracle.Locality{Log: g, Opts: opts}
 	t.Reference = &oracle.Reference{Log: g}
+	t.LiveData = oracle.NewLiveData(g)
 	t.Digests = oracle.Digests{Reference: t.Reference}
 }
 

@@ -103,6 +103,7 @@ func (n *Node) submit(r *Request) {
 	r.exceedsLimit = n.W.Opts.ValueLimit > 0 && len(r.Encoded) > n.W.Opts.ValueLimit
 	req := replica.Request{Update: r.Encoded, Err: n.Replica.Validate(r.Encoded), Tag: r,
 		NeedsVersion: command.NeedsVersion(r.Op.Update), Functions: command.Calls(r.Op.Update), Demand: n.demandOf(r)}
+	n.W.Checks.Validated(n, r, req.Err)
 	if r.AnyNode {
 		n.forward(r, req)
 		return

@@ -25,5 +25,6 @@
 //	overload.go      runs with greedy users
 //	archive.go       continuous backup
 //	mvcc.go          the MVCC store and the leases of its clients
+//	sizelimit.go     the limit on the size of the live data
 //	spec_options.go  runs that are validated against the TLA+ specification
 package config

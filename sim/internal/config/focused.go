@@ -320,6 +320,7 @@ var FocusedPresets = []preset{
 		o.FreezeEntries = 200 // checkpoints would otherwise take most of the time
 		o.OldVersion = choice.Pick(s, 0, 0, 0, 300_000)
 	}},
+	{"bare sizes", focusedSizeLimit},
 }
 
 // minimize configures a short, small run with only the given faults. Unlike simplify, it also

@@ -159,6 +159,9 @@ type Options struct {
 	Unwritten int
 	// ValueLimit is the length from which every second node rejects a value, or 0 for the default.
 	ValueLimit int
+	// SizeLimit is the size of the live data in bytes above which the first of every three nodes refuses updates that
+	// add data, or 0 for no limit. The second one has a limit that is 50% higher, and the third one has none.
+	SizeLimit int
 	// Think names the distribution of a client's pause between operations.
 	Think string
 	// ClientLose is the probability that a client request or response is lost.
@@ -567,6 +570,7 @@ var Fields = append([]field{
 	intField("update-window", 0, 1<<30, func(o *Options) *int { return &o.UpdateWindow }),
 	intField("unwritten", 0, 1<<30, func(o *Options) *int { return &o.Unwritten }),
 	intField("value-limit", 0, 1<<20, func(o *Options) *int { return &o.ValueLimit }),
+	intField("size-limit", 0, 1<<30, func(o *Options) *int { return &o.SizeLimit }),
 	intField("stable-for", 0, 20, func(o *Options) *int { return &o.StableFor }),
 	boolField("no-spec", func(o *Options) *bool { return &o.NoSpec }),
 	boolField("observable", func(o *Options) *bool { return &o.Observable }),

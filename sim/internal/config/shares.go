@@ -15,6 +15,7 @@ var seedsPerRun = map[string]uint64{
 	"bare owners": 4,
 	"bare space":  4,
 	"bare roles":  4,
+	"bare sizes":  2,
 }
 
 // RunsOf returns the runs that a sweep performs for a seed: the seed itself, and the focused runs whose

@@ -89,6 +89,9 @@ func Swarm(seed uint64) Options {
 	}
 	o.swarmMixture(seed)
 	o.dropDependent()
+	if !IsFocused(seed) {
+		o.swarmSizeLimit(choice.NamedStream(seed, "options/size-limit"))
+	}
 	return o
 }
 

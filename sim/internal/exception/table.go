@@ -78,7 +78,7 @@ var (
 	})
 	FailedRead = define(Exception{
 		Name:   "failed-read",
-		Checks: []string{"same-state", "linearizable", "mvcc-responses", "mvcc-events", "lock-service"},
+		Checks: []string{"same-state", "linearizable", "mvcc-responses", "mvcc-events", "lock-service", "size-limit"},
 		Rule:   "The store can be read. A read that succeeds must still be correct.",
 		Period: "While the disk is corrupt, unless an intact copy on the same disk covers the loss.",
 		Reason: "A corrupt page causes an error.",
@@ -145,7 +145,7 @@ var (
 var (
 	DivergedState = define(Exception{
 		Name:   "diverged-state",
-		Checks: []string{"same-state", "commit-is-chosen", "linearizable"},
+		Checks: []string{"same-state", "commit-is-chosen", "linearizable", "size-limit"},
 		Rule:   "A node's state, digests and responses follow from the chosen values.",
 		Period: "While the store has diverged. For responses, only requests that arrived before the node's verdict.",
 		Reason: "The fault has changed the state, which a node cannot know until it has compared digests.",

@@ -44,6 +44,7 @@
 //	submissions.go, check_order.go            exactly-once execution, in the order of each connection
 //	check_watch.go                            watches of the native key space
 //	check_mvcc.go                             the MVCC store
+//	check_size.go                             the size of the live data
 //	check_client_lease.go, check_lock.go      the leases of clients, and the Lock service
 //
 // Helpers:

@@ -293,6 +293,16 @@ var (
 	BugBehindServes       = bug("behind-serves", "seed 230000000000008", "flow-control", "a follower that is far behind holds updates instead of refusing them")
 	BugLagFromCommit      = bug("lag-from-commit", "seed 230000000000008", "flow-control", "a follower measures its lag against the commit index, so a costly update makes it refuse requests")
 
+	// The limit on the size of the data.
+	BugSizeLimitInApply     = bug("size-limit-in-apply", "seed 270000000000001", "commit-is-chosen", "a node whose size limit is exceeded skips the chosen updates that add data")
+	BugSizeLimitOfMaster    = bug("size-limit-of-master", "seed 270000000000001", "response-in-time", "the master applies its own size limit to the updates that other nodes have accepted and forwarded")
+	BugSizeAlarmStays       = bug("size-alarm-stays", "seed 270000000000001", "size-limit", "a node stops measuring its data once the size limit is exceeded")
+	BugSizeSurvivesStore    = bug("size-survives-store", "seed 270000000000001", "size-limit", "a node keeps the measured size of a store that a snapshot has replaced")
+	BugSizeOmitsEtcd        = bug("size-omits-etcd", "seed 270000000000001", "size-limit", "the etcd key space does not count towards the size limit")
+	BugSizeStepSkipsKey     = bug("size-step-skips-key", "seed 270000000000001", "size-limit", "a measurement omits the key at which its previous step has stopped")
+	BugLongerValueAccepted  = bug("longer-value-accepted", "seed 270000000000001", "size-limit", "replacing a value with a longer one does not count as adding data")
+	BugEtcdOverwriteRefused = bug("etcd-overwrite-refused", "seed 270000000000001", "size-limit", "a node whose size limit is exceeded refuses every put and lease grant of the etcd key space")
+
 	// The client ports, the peer transport and the event loop, which only the whole-server simulation runs.
 	BugResumeAfterCatchUp        = bug("resume-after-catch-up", "server", "", "a node that has not reached the start revision of a watch catches up first, and then starts the watch at its new revision")
 	BugProgressOvertakes         = bug("progress-overtakes", "server", "", "a progress request is answered immediately with the node's revision, although earlier events have not been sent")
