@@ -72,8 +72,8 @@ type appliedInstance struct {
 // response returns the Response to the update at the given position. The job's duration is divided among its
 // updates in proportion to their work, because the state machine has no clock.
 func (e *appliedInstance) response(index int) Response {
-	share := float64(workOf(e.work, index)) / float64(max(e.jobWork, 1))
-	return Response{Result: e.results[index], Instance: e.instance, Working: time.Duration(share * float64(e.jobTime))}
+	permille := time.Duration(1000 * workOf(e.work, index) / max(e.jobWork, 1))
+	return Response{Result: e.results[index], Instance: e.instance, Working: e.jobTime * permille / 1000}
 }
 
 // releaseResults releases the results that have not been delivered to a client.
