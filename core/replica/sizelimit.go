@@ -9,13 +9,17 @@ import (
 )
 
 const (
-	// measureStepKeys is the number of keys that one job measures.
-	measureStepKeys = 16 << 10
+	// One job measures as many keys as fit into measureStepBytes, if each of them takes measureKeyBytes.
+	measureStepBytes = 4 << 20
+	measureKeyBytes  = 256
 	// measureRestFactor is the ratio between the pause after a measurement and its duration.
 	measureRestFactor = 4
-	// refreshFactor is like measureRestFactor for a measurement that only refreshes the reported size. Its pause is at
-	// least minRefreshPause.
-	refreshFactor   = 100
+	// maxMeasureRest limits that pause. A stalled disk or a suspended process can prolong a measurement by any amount,
+	// and the node would afterwards ignore all deletions for four times as long.
+	maxMeasureRest = time.Minute
+	// refreshFactor is the ratio of the pause before a measurement that only refreshes the reported size to the normal
+	// pause. The longer pause is at least minRefreshPause.
+	refreshFactor   = 25
 	minRefreshPause = 10 * time.Second
 )
 
@@ -95,7 +99,7 @@ func (l *sizeLimiter) start(now core.Time) {
 	}
 	step := *l.running
 	view := l.r.sm.View()
-	keys := max(l.r.log.StepBytes(measureStepKeys), 1)
+	keys := max(l.r.log.StepBytes(measureStepBytes)/measureKeyBytes, 1)
 	var bytes int64
 	var err error
 	run := func() { bytes, step.next, err = view.MeasureData(step.next, keys) }
@@ -117,8 +121,9 @@ func (l *sizeLimiter) finishStep(now core.Time, m *measurement, err error) {
 	default:
 		l.running = nil
 		l.last = m
-		l.restEnd = now.Add(measureRestFactor * now.Sub(m.startedAt))
-		l.refreshAt = now.Add(max(refreshFactor*now.Sub(m.startedAt), minRefreshPause))
+		rest := min(measureRestFactor*now.Sub(m.startedAt), maxMeasureRest)
+		l.restEnd = now.Add(rest)
+		l.refreshAt = now.Add(max(refreshFactor*rest, minRefreshPause))
 	}
 }
 
