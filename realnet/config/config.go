@@ -15,6 +15,9 @@ type Config struct {
 	Settings
 	Nodes []Node // nodes in the order of the cluster option, followed by any other learners
 
+	// Colocated is true if the cluster's files and systemd unit are named after it. Nodes ignore it.
+	Colocated bool
+
 	// ClientHosts lists further host names and addresses under which clients reach the cluster.
 	ClientHosts []string
 

@@ -115,6 +115,10 @@ func optionsOf(c *Settings, n *NodeSettings) []Option {
 			Description: "Unique ID of the cluster, as printed by `arakoon status`. A node with this option joins " +
 				"only that cluster, or one that was recovered from it, and never bootstraps a new one, so unmounted " +
 				"disks cannot be mistaken for an empty database."},
+		{Section: SectionGlobal, Key: "colocated", Type: TypeBool, Default: "false", Extension: true,
+			Description: "Marks a cluster that [shares its machines](../operations/several-clusters.md) with other " +
+				"clusters. `arakoon install` names its files and its service after `cluster_id`, and `--cluster` " +
+				"selects it. `arakoon init --colocated` sets it."},
 		{Section: SectionGlobal, Key: "explicit_bootstrap", Type: TypeBool, Default: "false", Extension: true,
 			field: &c.ExplicitBootstrap, forClients: true,
 			Description: "Prevents empty nodes from bootstrapping a new cluster by themselves. A node then takes part " +

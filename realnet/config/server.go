@@ -57,6 +57,15 @@ func (l *loader) clientConfig() (*Config, error) {
 	return cfg, nil
 }
 
+// ColocatedIDRule describes the names that ValidColocatedID accepts.
+const ColocatedIDRule = "a name other than arakoon, of up to 64 letters, digits, _ and -, that does not begin with -"
+
+var colocatedID = regexp.MustCompile(`^\w[\w-]{0,63}$`)
+
+// ValidColocatedID reports whether a cluster ID can be part of the names of files and of a systemd unit without
+// escaping. The ID "arakoon" is excluded, because arakoon.ini is the file of a cluster that is not colocated.
+func ValidColocatedID(id string) bool { return colocatedID.MatchString(id) && id != "arakoon" }
+
 // global reads the cluster's identity and its list of nodes. The nodes are those named by the
 // cluster option, followed by any other sections that set learner = true.
 func (l *loader) global() (*Config, *Section) {
@@ -69,6 +78,12 @@ func (l *loader) global() (*Config, *Section) {
 	cfg.ClusterID = l.string(global, "cluster_id")
 	if cfg.ClusterID == "" {
 		l.fail(global.Line, ExitConfig, "config has no cluster_id", "add cluster_id = … to section [global]")
+	}
+	cfg.Colocated = l.bool(global, "colocated")
+	if cfg.Colocated && !ValidColocatedID(cfg.ClusterID) {
+		l.fail(l.line(global, "colocated"), ExitConfig,
+			fmt.Sprintf("colocated = true, but cluster_id = %s cannot name files and a service", cfg.ClusterID),
+			"use "+ColocatedIDRule)
 	}
 	l.readFields(SectionGlobal, global, &cfg.Settings, new(NodeSettings), true)
 	if cfg.ClusterIncarnation != "" && !incarnation.MatchString(cfg.ClusterIncarnation) {

@@ -46,7 +46,8 @@ for these flags. If none of them is set, the first of these files that exists is
 * that of your running ` + "`arakoon dev`" + `
 
 If the user's file and the machine's file belong to different clusters, you must choose one. Commands that work on
-a node's files, such as ` + "`restore`" + `, prefer the machine's file.
+a node's files, such as ` + "`restore`" + `, prefer the machine's file. A machine with
+[colocated clusters](../operations/several-clusters.md#select-a-cluster) has no default, so select one with ` + "`--cluster`" + `.
 
 The client authenticates with the certificate given by ` + "`--tls-cert`" + `, or otherwise with the one named in
 the configuration file. See [Security](../operations/security.md).

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/openvstorage/arakoon-go/cmd/internal/connect"
 	"github.com/openvstorage/arakoon-go/cmd/internal/term"
 )
 
@@ -63,7 +64,7 @@ protocol and etcd's API, each with its own keys. Pass --etcd for the keys of etc
 	f := root.PersistentFlags()
 	f.StringVar(&a.Flags.Config, "config", os.Getenv(term.EnvConfig), "configuration file (or "+term.EnvConfig+")")
 	f.StringVar(&a.Flags.Cluster, "cluster", os.Getenv(term.EnvCluster),
-		"cluster ID that the --endpoints must have (or "+term.EnvCluster+")")
+		"name of a cluster on this machine, or the ID that the --endpoints must have (or "+term.EnvCluster+")")
 	f.StringSliceVar(&a.Flags.Endpoints, "endpoints", nil,
 		"addresses of one or more nodes as HOST:PORT,..., instead of --config (or "+term.EnvEndpoints+")")
 	f.StringVar(&a.Flags.TLS.CA, "tls-ca-cert", os.Getenv(term.EnvCA),
@@ -185,5 +186,9 @@ func checkFlags(a *term.App, c *cobra.Command) error {
 	// As the default of the flag, the password would appear in the help text.
 	a.Flags.User = cmp.Or(a.Flags.User, os.Getenv(term.EnvUser))
 	a.Flags.ClusterGiven = global.Changed("cluster")
+	// The commands init and install create the file of a cluster, and the others use it.
+	if a.Flags.Cluster != "" && len(a.Endpoints()) == 0 && c.CommandPath() != "arakoon init" && c.Name() != "install" {
+		return connect.ChooseCluster(a)
+	}
 	return nil
 }

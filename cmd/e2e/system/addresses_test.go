@@ -22,7 +22,7 @@ func TestEtcdClientsWorkAfterAllMachinesHaveMoved(t *testing.T) {
 	for i := range 3 {
 		s.setAddress(i, fmt.Sprint("192.168.1.2", i))
 	}
-	for _, step := range s.steps("operations/membership.md", "### Move or copy all machines", "## Add machines") {
+	for _, step := range pageSteps(s.t, "operations/membership.md", "### Move or copy all machines", "## Add machines") {
 		s.follow(step)
 	}
 	require.Equal(t, before, s.run("m9", keys))

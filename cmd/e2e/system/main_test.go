@@ -10,12 +10,14 @@
 //   - Disks: root, loop devices, mount, mkfs.ext4 and fsfreeze.
 //   - Machines: root, network namespaces, ip, bash, unshare and chroot.
 //   - The getting-started page: the same, setpriv, and access to the Go module proxy for etcdctl.
+//   - Machines with systemd: as for machines, and cgroup v2, nsenter, setpriv, mmdebstrap and access to
+//     Debian's packages and to the Go module proxy.
 //   - Slow links: as for machines, and tc with the tbf queueing discipline.
 //   - Memory limits: root and the memory controller of cgroup v1.
 //   - Files of another user: root and setpriv.
 //
-// The helpers are in cluster_test.go (nodes and commands), netns_test.go (machines) and
-// network_test.go (machines with a DNS server).
+// The helpers are in cluster_test.go (nodes and commands), netns_test.go (machines),
+// network_test.go (machines with a DNS server) and systemd_test.go (machines with systemd and the deb).
 package system
 
 import (

@@ -159,15 +159,17 @@ type setupStep struct{ machine, line, output string }
 
 // guide returns the commands in the numbered steps of the getting-started page.
 func (s *site) guide() []setupStep {
-	return s.steps("getting-started/cluster.md", "## Step 1", "## Check the cluster")
+	return pageSteps(s.t, "getting-started/cluster.md", "## Step 1", "## Check the cluster")
 }
 
-// steps returns the commands between two headings of a page.
-func (s *site) steps(name, from, to string) (steps []setupStep) {
-	page := readDoc(s.t, name)
+// pageSteps returns the commands between two headings of a page.
+func pageSteps(t *testing.T, name, from, to string) (steps []setupStep) {
+	page := readDoc(t, name)
 	page = page[strings.Index(page, "\n"+from):strings.Index(page, "\n"+to)]
 	for _, block := range submatches("(?s)```\\w*\n(.*?)```", page) {
+		indent := block[strings.LastIndex(block, "\n")+1:] // of the closing fence, in a list item
 		for line := range strings.Lines(block) {
+			line = strings.TrimPrefix(line, indent)
 			if machine, command, isCommand := strings.Cut(strings.TrimSpace(line), "$ "); isCommand {
 				steps = append(steps, setupStep{machine: machine, line: command})
 			} else {

@@ -25,6 +25,10 @@ type Bundle struct {
 	Kind Kind
 	Name string // name of the node or user
 
+	// ClusterID and Colocated are the options cluster_id and colocated of the configuration file.
+	ClusterID string
+	Colocated bool
+
 	text string // contents of the configuration file
 	// ca, cert, key and caKey are in PEM format, and are empty if the cluster does not use TLS.
 	ca, cert, key, caKey []byte
@@ -40,7 +44,7 @@ func (b *Bundle) parse(text, path string) (*config.Config, error) {
 	return cfg, err
 }
 
-// validate returns an error if the parts of b do not fit together.
+// validate returns an error if the parts of b do not fit together. It also sets ClusterID and Colocated.
 func (b *Bundle) validate() error {
 	if b.Kind != Node && b.Kind != Admin && b.Kind != User {
 		return fmt.Errorf("unknown kind of bundle %q", b.Kind)
@@ -52,6 +56,8 @@ func (b *Bundle) validate() error {
 	if err != nil {
 		return err
 	}
+	b.ClusterID = cfg.ClusterID
+	b.Colocated = cfg.Colocated
 	for _, name := range cfg.Names() {
 		// The names become file names.
 		if err := authority.CheckName(name); err != nil {

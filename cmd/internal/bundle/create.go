@@ -241,7 +241,8 @@ func (s *Source) clientText(user string) string {
 		{Key: "tls_cert", Value: paths.Cert},
 		{Key: "tls_key", Value: paths.Key},
 	}
-	global = s.copyOptions(global, "global", "tls_service", "tls_admin", "tls_optional", "tls_version", "tls_cipher_list")
+	global = s.copyOptions(global, "global",
+		"colocated", "tls_service", "tls_admin", "tls_optional", "tls_version", "tls_cipher_list")
 	text := &config.Text{}
 	text.AddSection("global", global)
 	for _, n := range cfg.Nodes {

@@ -143,7 +143,8 @@ func (in *Installation) checkRecipient() error {
 // checkSameCluster returns an error if this machine has the files of another cluster or user where
 // the bundle would be installed. Many clusters have the default ID, so the CA is compared too.
 func (in *Installation) checkSameCluster() error {
-	const next = "Next: check that this is the right bundle and the right machine, or choose another file with --config"
+	const next = "Next: check that this is the right bundle and the right machine. " +
+		"For a further cluster, create it with arakoon init --colocated, or choose another file with --config"
 	if trusted, err := certs.ReadFile(filepath.Join(in.tlsDir, caName)); err == nil && !in.sharesAuthority(trusted) {
 		return fmt.Errorf("%s holds the certificates of another cluster, or of this cluster before its CA was replaced. %s. "+
 			"If you know that the CA was replaced, move that directory elsewhere and pass --update", in.tlsDir, next)
@@ -271,6 +272,10 @@ func (in *Installation) checkReplacements() error {
 // addNode adds the directories of the node, the marker and the record.
 func (in *Installation) addNode() error {
 	n := in.Config.Node(in.bundle.Name)
+	if err := configfile.CheckApart(in.Config); err != nil {
+		return fmt.Errorf("%w. Next: change that in the administrator's configuration file of %s, "+
+			"and write new bundles with arakoon config bundle", err, in.Config.ClusterID)
+	}
 	o := in.options
 	installed := in.installedNodes()
 	recorded := slices.Contains(installed, n.Name)

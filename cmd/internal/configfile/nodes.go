@@ -66,7 +66,12 @@ func (e *editor) set(n Node) error {
 	if was != nil {
 		like = was
 	}
-	placed := n.assign(e.nodes, like.ClientPort, e.cfg.TLS.Service && !e.cfg.TLS.Optional)
+	if was != nil && n.Datacentre != "" && n.Datacentre != was.Datacentre {
+		return fmt.Errorf("the datacentre of %s cannot change, because the cluster records it when a node becomes "+
+			"a member. Next: add a node with a new name in %s, and remove %[1]s", n.Name, n.Datacentre)
+	}
+	n.Datacentre = cmp.Or(n.Datacentre, like.Datacentre)
+	placed := n.assign(e.nodes, baseName(e.cfg.ClusterID, e.cfg.Colocated), like.ClientPort, e.cfg.TLS.Service && !e.cfg.TLS.Optional)
 	if n.Port == 0 && placed.ClientPort == like.ClientPort && like.AdminPort != 0 {
 		placed.MessagingPort = like.MessagingPort
 		placed.AdminPort = like.AdminPort
@@ -133,7 +138,7 @@ func (e *editor) replaceHost(was *config.Node, host string) {
 var hostInList = regexp.MustCompile(`[^\s,/]+`)
 
 // inherited lists the options that a new node copies from the first node in the file.
-var inherited = []string{"home", "tlog_dir", "tlx_dir", "log_dir", "log_level", "datacentre"}
+var inherited = []string{"home", "tlog_dir", "tlx_dir", "log_dir", "log_level"}
 
 func (e *editor) addNode(n *config.Node) {
 	entries := addressEntries(n)

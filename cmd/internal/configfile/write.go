@@ -20,7 +20,8 @@ import (
 )
 
 // DefaultPort is the default client port of a node. The messaging port is the client port plus
-// portStep, and the admin port is another portStep higher.
+// portStep, and the admin port is another portStep higher. The etcd port of a colocated cluster follows
+// after a third portStep.
 const (
 	DefaultPort = 4000
 	portStep    = 10
@@ -31,7 +32,7 @@ const defaultEtcdPort = 2379
 
 // Node specifies the name and address of a node to be written to a configuration file.
 type Node struct {
-	Name string // defaults to the first unused name among arakoon_0, arakoon_1, ...
+	Name string // defaults to the first unused name among arakoon_0, arakoon_1, ... (see baseName)
 	Host string // IP address or host name
 	// Port is the client port. If it is 0, the default port is used, or the next port that no other
 	// node on the same host uses.
@@ -39,6 +40,8 @@ type Node struct {
 	// EtcdPort is the port for etcd clients, or 0 for the cluster's usual port. If that port is taken
 	// on the node's host, the next free one is used.
 	EtcdPort int
+	// Datacentre is optional. A node that is added without one inherits that of the first node.
+	Datacentre string
 }
 
 // valuePattern matches valid option values. A value consists of printable ASCII characters other
@@ -86,6 +89,18 @@ type Cluster struct {
 	Backup string // destination of continuous backup, or empty
 	// ClientHosts lists further names under which clients reach the cluster.
 	ClientHosts []string
+	// Colocated gives the cluster ports, node names and a log directory that differ from those of the other
+	// clusters with a configuration file on this machine.
+	Colocated bool
+	Locality  bool // selects the locality rule, which requires a datacentre for every node
+}
+
+// DefaultHome returns the directory of the nodes for the case that the user chooses none.
+func (c *Cluster) DefaultHome() string {
+	if c.Colocated {
+		return DefaultHome + "-" + c.ID
+	}
+	return DefaultHome
 }
 
 // Write creates a configuration file at path and, unless c.Plaintext is set, the certificates. It
@@ -104,20 +119,36 @@ func Write(path string, c Cluster) error {
 	if err := config.CheckClientHosts(c.ClientHosts); err != nil {
 		return fmt.Errorf("--host: %w. Next: pass a host without scheme or port", err)
 	}
+	basePort := DefaultPort
+	if c.Colocated {
+		basePort = freeBlock(neighbours(path))
+	}
 	var placed []config.Node
 	for _, n := range c.Nodes {
-		placed = append(placed, n.assign(placed, DefaultPort, !c.Plaintext && !c.PlainAdmin))
+		placed = append(placed, n.assign(placed, baseName(c.ID, c.Colocated), basePort, !c.Plaintext && !c.PlainAdmin))
 	}
 	text := &config.Text{}
 	for i, n := range c.Nodes {
 		added := &placed[i]
-		if c.Etcd {
-			added.EtcdPort = FreeEtcdPort(added, placed, cmp.Or(n.EtcdPort, defaultEtcdPort))
+		etcdPort := defaultEtcdPort
+		entries := []config.Entry{{Key: "home", Value: c.homeOn(n.Host, added.Name)}, {Key: "log_level", Value: "info"}}
+		if c.Colocated {
+			etcdPort = added.AdminPort + portStep
+			entries = append(entries, config.Entry{Key: "log_dir", Value: colocatedLogDir + "/" + c.ID})
 		}
-		text.AddSection(added.Name, append(addressEntries(added), config.Entry{Key: "home", Value: c.homeOn(n.Host, added.Name)}, config.Entry{Key: "log_level", Value: "info"}))
+		if c.Etcd {
+			added.EtcdPort = FreeEtcdPort(added, placed, cmp.Or(n.EtcdPort, etcdPort))
+		}
+		text.AddSection(added.Name, append(addressEntries(added), entries...))
 	}
 	names := strings.Join((&config.Config{Nodes: placed}).Names(), ", ")
 	global := fmt.Sprintf("[global]\ncluster = %s\ncluster_id = %s\nlease_period_ms = %d\n", names, c.ID, core.FastLease.Milliseconds())
+	if c.Colocated {
+		global += "colocated = true\n"
+	}
+	if c.Locality {
+		global += "quorum_rule = locality\n"
+	}
 	if c.Etcd {
 		global += "enable_etcd = true\n"
 	}
@@ -149,6 +180,10 @@ func install(path, text string, c Cluster) error {
 	if err != nil {
 		return err
 	}
+	if err := CheckApart(cfg); err != nil {
+		return fmt.Errorf("%w. Next: pass --colocated with an unused --cluster name, and omit or change the ports, "+
+			"--home and --backup", err)
+	}
 	if c.Plaintext {
 		return safepath.UpdateFile(path, []byte(text))
 	}
@@ -168,9 +203,9 @@ func install(path, text string, c Cluster) error {
 
 // assign returns the configuration of n, filling in a missing name or port with a value that does
 // not conflict with others. If openAdmin is true, the admin port is reachable from other machines.
-func (n Node) assign(others []config.Node, basePort int, openAdmin bool) config.Node {
+func (n Node) assign(others []config.Node, base string, basePort int, openAdmin bool) config.Node {
 	for i := 0; n.Name == ""; i++ {
-		if name := fmt.Sprint("arakoon_", i); !slices.ContainsFunc(others, func(o config.Node) bool { return o.Name == name }) {
+		if name := fmt.Sprint(base, "_", i); !slices.ContainsFunc(others, func(o config.Node) bool { return o.Name == name }) {
 			n.Name = name
 		}
 	}
@@ -181,7 +216,8 @@ func (n Node) assign(others []config.Node, basePort int, openAdmin bool) config.
 			n.Port = port
 		}
 	}
-	placed := config.Node{Name: n.Name, IPs: []string{n.Host}, ClientPort: n.Port, MessagingPort: n.Port + portStep, AdminPort: n.Port + 2*portStep}
+	placed := config.Node{Name: n.Name, IPs: []string{n.Host}, ClientPort: n.Port, MessagingPort: n.Port + portStep,
+		AdminPort: n.Port + 2*portStep, Datacentre: n.Datacentre}
 	if openAdmin || net.ParseIP(n.Host).IsLoopback() {
 		placed.AdminIP = n.Host
 	}
@@ -212,6 +248,7 @@ func FreeEtcdPort(n *config.Node, nodes []config.Node, usual int) int {
 	return port
 }
 
+// addressEntries returns the options that specify where a node runs.
 func addressEntries(n *config.Node) []config.Entry {
 	entries := []config.Entry{{Key: "ip", Value: n.IPs[0]}, {Key: "client_port", Value: strconv.Itoa(n.ClientPort)},
 		{Key: "messaging_port", Value: strconv.Itoa(n.MessagingPort)}, {Key: "admin_port", Value: strconv.Itoa(n.AdminPort)}}
@@ -220,6 +257,9 @@ func addressEntries(n *config.Node) []config.Entry {
 	}
 	if n.AdminIP != "" {
 		entries = append(entries, config.Entry{Key: "admin_ip", Value: n.AdminIP})
+	}
+	if n.Datacentre != "" {
+		entries = append(entries, config.Entry{Key: "datacentre", Value: n.Datacentre})
 	}
 	return entries
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"net"
 	"slices"
 	"strconv"
@@ -17,15 +18,42 @@ import (
 )
 
 // ConfigPath returns the value of --config, or else the file with the options of the nodes in the
-// default locations. It returns "" if there is none.
-func ConfigPath(a *term.App) string { return cmp.Or(a.Flags.Config, configfile.ForServer()) }
+// default locations. It returns "" if there is none, or if the caller has yet to choose a cluster.
+func ConfigPath(a *term.App) string {
+	if ChooseCluster(a) != nil {
+		return ""
+	}
+	return cmp.Or(a.Flags.Config, configfile.ForServer())
+}
+
+// ChooseCluster sets a.Flags.Config to the file of the cluster that --cluster names, if no file is given and
+// this machine has colocated clusters. It returns an error if there is no such cluster. Such a machine has no
+// default cluster, because a command that lacks --cluster by mistake would check or change the wrong one.
+func ChooseCluster(a *term.App) error {
+	files := configfile.Choices()
+	a.Flags.Config = cmp.Or(a.Flags.Config, files[a.Flags.Cluster])
+	if a.Flags.Config != "" || len(files) == 0 {
+		return nil
+	}
+	return term.UsageErrorf("choose one of this machine's clusters with --cluster or %s (%s), or pass --config FILE",
+		term.EnvCluster, strings.Join(slices.Sorted(maps.Keys(files)), ", "))
+}
+
+// checkID returns an error if --cluster names another cluster than that of cfg.
+func checkID(a *term.App, cfg *config.Config) error {
+	if id := a.Flags.Cluster; id != "" && a.Flags.ClusterGiven && id != cfg.ClusterID {
+		return term.UsageErrorf("--cluster %s: %s configures cluster %s; pass the --endpoints or --config of %[1]s",
+			id, cfg.File, cfg.ClusterID)
+	}
+	return nil
+}
 
 // ClientConfigPath is like configPath for a command that connects to the cluster, and prefers the user's
 // own file. It returns an error if that file and the machine's belong to different clusters, because
 // the command might change the wrong one.
 func ClientConfigPath(a *term.App) (string, error) {
-	if a.Flags.Config != "" {
-		return a.Flags.Config, nil
+	if err := ChooseCluster(a); err != nil || a.Flags.Config != "" {
+		return a.Flags.Config, err
 	}
 	path := configfile.ForClient()
 	other := configfile.ForMachine()
@@ -46,6 +74,9 @@ func ClientConfigPath(a *term.App) (string, error) {
 // AdminConfigPath returns the file from which to create bundles and certificates, or "" if there is none.
 func AdminConfigPath(a *term.App) (string, error) {
 	path, err := ClientConfigPath(a)
+	if cfg, _, loadErr := config.LoadClient(path); loadErr == nil {
+		err = checkID(a, cfg)
+	}
 	if err != nil || configfile.DescribesServers(path) {
 		return path, err
 	}
@@ -115,11 +146,10 @@ func FindCluster(a *term.App) (*config.Config, error) {
 	}
 	cfg, warnings, err := config.LoadClient(path)
 	a.PrintConfigWarnings(warnings)
-	if id := a.Flags.Cluster; err == nil && id != "" && a.Flags.ClusterGiven && id != cfg.ClusterID {
-		return nil, term.UsageErrorf("--cluster %s: %s configures cluster %s; pass the --endpoints or --config of %[1]s",
-			id, path, cfg.ClusterID)
+	if err != nil {
+		return nil, err
 	}
-	return cfg, err
+	return cfg, checkID(a, cfg)
 }
 
 // FromEndpoints builds a client configuration from endpoints of the form [NODE=]HOST:PORT and a

@@ -39,6 +39,7 @@ func LoadNodes(a *term.App, path string) (*config.Config, []config.Warning, erro
 	if err == nil {
 		cfg.TLS.Cert = cmp.Or(a.Flags.TLS.Cert, cfg.TLS.Cert)
 		cfg.TLS.Key = ""
+		err = checkID(a, cfg)
 	}
 	return cfg, warnings, err
 }

@@ -38,28 +38,29 @@ func ConfigCommand(a *term.App) *cobra.Command {
 }
 
 func configNodeCommand(a *term.App) *cobra.Command {
-	var etcdPorts []int
+	var perNode nodeFlags
 	c := &cobra.Command{
 		Use:   "node [NAME=]HOST[:PORT]...",
 		Short: "Add nodes to the configuration file or change their addresses",
 		Long: `Add nodes to the configuration file, or change the addresses of existing nodes, and
-write their bundles. A new node uses the same directories as the first node, and gets a
-certificate if TLS is enabled. It gets an etcd port if another node has one. Unless the
-file sets explicit_bootstrap, the cluster_incarnation of the running cluster is added.
+write their bundles. A new node has the directories and, by default, the datacentre of
+the first node. It gets a certificate if TLS is enabled, and an etcd port if another node
+has one. Unless the file sets explicit_bootstrap, the cluster_incarnation of the running
+cluster is added.
 
 This command does not change the membership. A new node votes only after
 "arakoon member add".`,
 		Example: `  arakoon config node 192.168.1.13 192.168.1.14
   arakoon config node arakoon_1=192.168.1.21    # replace the machine of arakoon_1`,
 		Args: cobra.MinimumNArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error { return configNode(cmd.Context(), a, args, etcdPorts) },
+		RunE: func(cmd *cobra.Command, args []string) error { return configNode(cmd.Context(), a, args, perNode) },
 	}
-	c.Flags().IntSliceVar(&etcdPorts, "etcd-port", nil, "port for etcd clients, or one port for each node")
+	perNode.addTo(c)
 	return c
 }
 
-func configNode(ctx context.Context, a *term.App, args []string, etcdPorts []int) error {
-	nodes, err := parseNodes(args, etcdPorts)
+func configNode(ctx context.Context, a *term.App, args []string, perNode nodeFlags) error {
+	nodes, err := parseNodes(args, perNode)
 	if err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"net"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -17,14 +18,16 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/internal/bundle"
 	"github.com/openvstorage/arakoon-go/cmd/internal/configfile"
 	"github.com/openvstorage/arakoon-go/cmd/internal/connect"
+	"github.com/openvstorage/arakoon-go/cmd/internal/systemd"
 	"github.com/openvstorage/arakoon-go/cmd/internal/term"
+	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
 // InitCommand returns the command "arakoon init".
 func InitCommand(a *term.App) *cobra.Command {
 	o := configfile.Cluster{ExplicitBootstrap: true}
-	var etcdPorts []int
+	var perNode nodeFlags
 	var noEtcd, noAdmin bool
 	c := &cobra.Command{
 		Use:   "init [[NAME=]HOST[:PORT]...]",
@@ -41,6 +44,11 @@ Each argument specifies a node by IP address or host name. PORT is the client po
 use port 2379. Nodes that share a host get the next unused ports. Without arguments,
 the command prompts for the nodes.
 
+With --colocated, the cluster can share its machines with others. Its file, its data
+directory, its nodes and its service are named after --cluster, and the file is
+/etc/arakoon/NAME.ini or ~/.config/arakoon/NAME.ini. The default PORT is the first of
+4100, 4200, ... that no other file on this machine uses, and etcd clients use PORT+30.
+
 The cluster uses TLS, and starts with the user admin, so that other certificates have no
 access until they get a role. Its nodes bootstrap it only if they are installed with
 --new-cluster. The lease period is 750 ms, so a failed master is replaced in about a
@@ -48,24 +56,34 @@ second. Raise lease_period_ms if the nodes are far apart or often pause.`,
 		Example: `  arakoon init
   arakoon init --cluster ricky --backup s3://backups/ricky 192.168.1.10 192.168.1.11 192.168.1.12
   arakoon init cp1.example.org=10.0.0.1 cp2.example.org=10.0.0.2 cp3.example.org=10.0.0.3
-  arakoon init --config test.ini --plaintext a=db1.example.org b=db2.example.org:5000`,
+  arakoon init --config test.ini --plaintext a=db1.example.org b=db2.example.org:5000
+  arakoon init --cluster ovsdb --colocated --locality --datacentre north,north,south HOST1 HOST2 HOST3`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if noEtcd && (len(etcdPorts) > 0 || o.Etcd && cmd.Flags().Changed("etcd")) {
+			if noEtcd && (len(perNode.etcdPorts) > 0 || o.Etcd && cmd.Flags().Changed("etcd")) {
 				return term.UsageErrorf("--no-etcd cannot be used together with --etcd or --etcd-port")
 			}
 			if o.Backup == "" && cmd.Flags().Changed("backup") {
 				return term.UsageErrorf("--backup is empty: pass a directory or s3://BUCKET/PREFIX, or omit the flag")
 			}
+			if o.Locality && len(perNode.datacentres) == 0 {
+				return term.UsageErrorf("--locality needs the datacentre of each node: pass --datacentre NAME,NAME,...")
+			}
+			if o.Colocated && !config.ValidColocatedID(a.Flags.Cluster) {
+				return term.UsageErrorf("--colocated names files and a service after the cluster: pass --cluster with %s",
+					config.ColocatedIDRule)
+			}
 			o.Etcd = o.Etcd && !noEtcd
 			o.Admin = !noAdmin && !o.Plaintext
-			return initCluster(a, o, args, etcdPorts)
+			return initCluster(a, o, args, perNode)
 		},
 	}
 	HostFlag(c, &o.ClientHosts)
 	f := c.Flags()
 	f.StringVar(&o.Backup, "backup", "", "back up continuously to a directory that all nodes share, or to s3://BUCKET/PREFIX")
 	f.StringVar(&o.Home, "home", "", "data directory on each node (default "+configfile.DefaultHome+")")
-	f.IntSliceVar(&etcdPorts, "etcd-port", nil, "port for etcd clients instead of 2379, or one port for each node")
+	perNode.addTo(c)
+	f.BoolVar(&o.Colocated, "colocated", false, "use ports, files and a service that differ from those of other clusters")
+	f.BoolVar(&o.Locality, "locality", false, "acknowledge an update only once every datacentre has it")
 	f.BoolVar(&noEtcd, "no-etcd", false, "do not serve etcd clients")
 	f.BoolVar(&noAdmin, "no-admin", false, "start without users, which gives full access to every certificate of the CA")
 	f.BoolVar(&o.Plaintext, "plaintext", false, "disable TLS and users, which gives full access to anyone who can connect")
@@ -82,17 +100,18 @@ func HostFlag(c *cobra.Command, hosts *[]string) {
 }
 
 // defaultInitPath returns the configuration file that init writes without --config.
-func defaultInitPath() string {
+func defaultInitPath(id string, colocated bool) string {
 	if os.Geteuid() == 0 {
-		return configfile.SystemPath
+		return configfile.MachineFile(id, colocated)
 	}
-	return cmp.Or(configfile.UserPath(), configfile.SystemPath)
+	return cmp.Or(configfile.UserFile(id, colocated), configfile.MachineFile(id, colocated))
 }
 
 // checkAbsent returns an error if there is a configuration file at path, or bundles of one.
 func checkAbsent(path string) error {
 	if _, err := os.Lstat(path); err == nil {
-		return fmt.Errorf("%s already exists. Next: choose another file with --config, or edit this one with arakoon config node", path)
+		return fmt.Errorf("%s already exists. Next: edit it with arakoon config node, or for another cluster, "+
+			"pass --colocated with a new --cluster name or choose another file with --config", path)
 	}
 	if len(bundle.Written(path)) > 0 {
 		return fmt.Errorf("%s holds the bundles of another cluster. Next: move them elsewhere, or choose another configuration file with --config", bundle.Dir(path))
@@ -100,8 +119,8 @@ func checkAbsent(path string) error {
 	return nil
 }
 
-func initCluster(a *term.App, c configfile.Cluster, args []string, etcdPorts []int) (err error) {
-	path := cmp.Or(a.Flags.Config, defaultInitPath())
+func initCluster(a *term.App, c configfile.Cluster, args []string, perNode nodeFlags) (err error) {
+	path := cmp.Or(a.Flags.Config, defaultInitPath(a.Flags.Cluster, c.Colocated))
 	if err := checkAbsent(path); err != nil {
 		return err
 	}
@@ -112,8 +131,8 @@ func initCluster(a *term.App, c configfile.Cluster, args []string, etcdPorts []i
 		}
 	}
 	c.ID = cmp.Or(c.ID, "arakoon")
-	c.Home = cmp.Or(c.Home, configfile.DefaultHome)
-	if c.Nodes, err = parseNodes(args, etcdPorts); err != nil {
+	c.Home = cmp.Or(c.Home, c.DefaultHome())
+	if c.Nodes, err = parseNodes(args, perNode); err != nil {
 		return err
 	}
 	unlock, err := configfile.Lock(path)
@@ -145,7 +164,8 @@ func initCluster(a *term.App, c configfile.Cluster, args []string, etcdPorts []i
 			commandFor(a, path, "status"), commandFor(a, path, "status --web")),
 	}
 	if strings.HasPrefix(c.Backup, "s3://") {
-		next = slices.Insert(next, 0, "give every node credentials for the bucket, because the bundles contain none. With the package, set AWS_SHARED_CREDENTIALS_FILE in /etc/default/arakoon")
+		next = slices.Insert(next, 0, "give every node credentials for the bucket, because the bundles contain none. "+
+			"With the package, set AWS_SHARED_CREDENTIALS_FILE in /etc/default/"+systemd.Unit(c.ID, c.Colocated))
 	}
 	if !c.Plaintext {
 		next = append(next, "keep a copy of admin.bundle in a safe place, because it contains the key of the CA")
@@ -169,8 +189,8 @@ func writeBundlesAndReport(a *term.App, source *bundle.Source, names, next []str
 	return a.PrintSteps([]string{written, DescribeBundles(source, names)}, next)
 }
 
-// warnAboutFile prints the warnings about a new file, and reports the nodes that did not get the etcd
-// port that was requested.
+// warnAboutFile prints the warnings about a new file, and reports the nodes that every update needs or
+// that did not get the etcd port that was requested.
 func warnAboutFile(a *term.App, path string, requested []configfile.Node) error {
 	cfg, warnings, err := connect.LoadNodes(a, path)
 	if err != nil {
@@ -178,6 +198,11 @@ func warnAboutFile(a *term.App, path string, requested []configfile.Node) error 
 	}
 	a.PrintConfigWarnings(warnings)
 	for i, n := range cfg.Nodes {
+		isNeighbour := func(o config.Node) bool { return o.Name != n.Name && o.Datacentre == n.Datacentre }
+		if cfg.Rule == core.RuleLocality && !slices.ContainsFunc(cfg.Nodes, isNeighbour) {
+			a.PrintWarnings([]string{fmt.Sprintf("%s is the only node in datacentre %s, so updates wait whenever it is down",
+				n.Name, n.Datacentre)})
+		}
 		if port := requested[i].EtcdPort; port != 0 && port != n.EtcdPort {
 			a.PrintWarnings([]string{fmt.Sprintf("%s has etcd port %d, because the file already uses port %d on its host",
 				n.Name, n.EtcdPort, port)})
@@ -207,17 +232,40 @@ func promptForCluster(a *term.App, c *configfile.Cluster) (nodes []string, err e
 			"a cluster needs at least one node: enter the nodes at the prompt or pass them as arguments")
 	}
 	ask("Name of the cluster [arakoon]: ", &c.ID)
-	ask("Data directory on each node ["+configfile.DefaultHome+"]: ", &c.Home)
+	ask("Data directory on each node ["+c.DefaultHome()+"]: ", &c.Home)
 	return nodes, err
 }
 
-// parseNodes parses the nodes of a command line. etcdPorts is the value of --etcd-port.
-func parseNodes(args []string, etcdPorts []int) (nodes []configfile.Node, err error) {
-	if len(etcdPorts) > 1 && len(etcdPorts) != len(args) {
+// nodeFlags holds the flags that have either one value for all nodes or one for each node.
+type nodeFlags struct {
+	etcdPorts   []int
+	datacentres []string
+}
+
+func (f *nodeFlags) addTo(c *cobra.Command) {
+	c.Flags().IntSliceVar(&f.etcdPorts, "etcd-port", nil, "port for etcd clients, or one port for each node")
+	c.Flags().StringSliceVar(&f.datacentres, "datacentre", nil, "datacentre of the nodes, or one for each node")
+}
+
+var datacentreName = regexp.MustCompile(fmt.Sprintf(`^[\w.-]{1,%d}$`, core.MaxDatacentreBytes))
+
+// parseNodes parses the nodes of a command line.
+func parseNodes(args []string, f nodeFlags) (nodes []configfile.Node, err error) {
+	if len(f.etcdPorts) > 1 && len(f.etcdPorts) != len(args) {
 		return nil, term.UsageErrorf("--etcd-port lists %d ports for %d nodes: pass one port, or one for each node",
-			len(etcdPorts), len(args))
+			len(f.etcdPorts), len(args))
 	}
-	for _, port := range etcdPorts {
+	if len(f.datacentres) > 1 && len(f.datacentres) != len(args) {
+		return nil, term.UsageErrorf("--datacentre lists %d names for %d nodes: pass one name, or one for each node",
+			len(f.datacentres), len(args))
+	}
+	for _, name := range f.datacentres {
+		if !datacentreName.MatchString(name) {
+			return nil, term.UsageErrorf("--datacentre %q: use 1 to %d letters, digits, _, - and dots",
+				name, core.MaxDatacentreBytes)
+		}
+	}
+	for _, port := range f.etcdPorts {
 		if port < 1 || port > 65535 {
 			return nil, term.UsageErrorf("--etcd-port %d: the port must be between 1 and 65535", port)
 		}
@@ -230,8 +278,11 @@ func parseNodes(args []string, etcdPorts []int) (nodes []configfile.Node, err er
 		if net.ParseIP(n.Host).IsUnspecified() {
 			return nil, term.UsageErrorf("%s: a node needs the address at which the other nodes and clients reach it", arg)
 		}
-		if len(etcdPorts) > 0 {
-			n.EtcdPort = etcdPorts[min(i, len(etcdPorts)-1)]
+		if len(f.etcdPorts) > 0 {
+			n.EtcdPort = f.etcdPorts[min(i, len(f.etcdPorts)-1)]
+		}
+		if len(f.datacentres) > 0 {
+			n.Datacentre = f.datacentres[min(i, len(f.datacentres)-1)]
 		}
 		nodes = append(nodes, n)
 	}

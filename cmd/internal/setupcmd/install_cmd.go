@@ -40,10 +40,11 @@ func InstallCommand(a *term.App) *cobra.Command {
 		Long: `Install a bundle that "arakoon init", "arakoon config node" or "arakoon user add
 --bundle" has written. --config selects another place for the configuration file.
 
-A node's bundle is installed as /etc/arakoon.ini and /etc/arakoon-tls. The command
-creates the node's directories, and gives them and the key to the user arakoon if
-that user exists. --start enables and starts the systemd service. On a machine without
-that service, it starts the node in the background.
+A node's bundle is installed as /etc/arakoon.ini and /etc/arakoon-tls, and --start
+enables and starts the systemd service arakoon. A colocated cluster has the file
+/etc/arakoon/NAME.ini and the service arakoon@NAME instead. The command creates the
+node's directories, and gives them and the key to the user arakoon if that user exists.
+Without systemd, or for a user other than root, --start runs the node in the background.
 
 Pass --new-cluster on every machine when you first set up a cluster, and never
 afterwards. It creates a marker in the data directory, which the bootstrap removes.
@@ -54,7 +55,8 @@ the other commands find it.
 
 After a lost disk, install the node's bundle again. The node copies the data from the
 others and regains its vote. The command never deletes data, and changes nothing if
-the bundle is damaged or is meant for another machine or cluster.`,
+the bundle is damaged, is meant for another machine or cluster, or needs a port or a
+directory of a colocated cluster.`,
 		Example: `  arakoon install arakoon_0.bundle --new-cluster --start
   arakoon install arakoon_3.bundle --start             # joins an existing cluster
   arakoon install arakoon_1.bundle --update --start    # after a lost disk
@@ -66,7 +68,7 @@ the bundle is damaged or is meant for another machine or cluster.`,
 	c.Flags().BoolVar(&f.newCluster, "new-cluster", false, "let the node bootstrap a new cluster, once")
 	c.Flags().BoolVar(&f.start, "start", false, "start the node")
 	c.Flags().BoolVar(&f.update, "update", false, "replace files of the same cluster, keeping the old ones as FILE.old")
-	c.Flags().StringVar(&f.owner, "owner", "", "system user who runs the node (default arakoon for /etc/arakoon.ini)")
+	c.Flags().StringVar(&f.owner, "owner", "", "system user who runs the node (default arakoon for the file of a service)")
 	return c
 }
 
@@ -85,9 +87,12 @@ func install(ctx context.Context, a *term.App, path string, f installFlags) erro
 	}
 	cfg := plan.Config
 	n := cfg.Node(b.Name)
-	asService := n != nil && cfg.File == configfile.SystemPath && systemd.HasService(ctx)
-	if asService && f.start {
-		if err := checkServiceRuns(cfg, n, o.Owner); err != nil {
+	unit := unitFor(b, cfg.File)
+	if unit != "" && !systemd.HasService(ctx, unit) {
+		unit = ""
+	}
+	if f.start {
+		if err := checkCanStart(cfg, n, o.Owner, unit); err != nil {
 			return err
 		}
 	}
@@ -113,11 +118,11 @@ func install(ctx context.Context, a *term.App, path string, f installFlags) erro
 			"Certificates and the addresses of other nodes need no restart"}
 	case running:
 	case f.start:
-		if r.started, err = startInstalled(ctx, a, cfg, n, o.Owner, asService); err != nil {
+		if r.started, err = startInstalled(ctx, a, cfg, n, o.Owner, unit); err != nil {
 			return err
 		}
-	case asService:
-		r.next = []string{"systemctl enable --now " + systemd.Service}
+	case unit != "":
+		r.next = []string{"systemctl enable --now " + unit}
 	default:
 		r.next = []string{fmt.Sprintf("arakoon server --config %s --node %s", cfg.File, n.Name)}
 	}
@@ -131,23 +136,29 @@ func installOptions(a *term.App, b *bundle.Bundle, f installFlags) (o bundle.Opt
 			return o, term.UsageErrorf("--new-cluster, --start and --owner apply only to the bundle of a node, "+
 				"but this is the bundle of the user %s", b.Name)
 		}
-		if o.ConfigFile = cmp.Or(o.ConfigFile, configfile.UserPath()); o.ConfigFile == "" {
+		if o.ConfigFile = cmp.Or(o.ConfigFile, configfile.UserFile(b.ClusterID, b.Colocated)); o.ConfigFile == "" {
 			return o, term.UsageErrorf("this user has no home directory: pass --config FILE")
 		}
 		return o, nil
 	}
-	if o.ConfigFile == "" || filepath.Clean(o.ConfigFile) == configfile.SystemPath {
-		o.ConfigFile = configfile.SystemPath
-	}
+	o.ConfigFile = filepath.Clean(cmp.Or(o.ConfigFile, configfile.MachineFile(b.ClusterID, b.Colocated)))
 	switch {
 	case f.owner != "":
 		if o.Owner, err = lookupOwner(f.owner); err != nil {
 			return o, term.UsageErrorf("--owner %s: %v", f.owner, err)
 		}
-	case o.ConfigFile == configfile.SystemPath && os.Geteuid() == 0:
+	case unitFor(b, o.ConfigFile) != "" && os.Geteuid() == 0:
 		o.Owner, _ = lookupOwner(systemd.Service) // without the package, there is no such user
 	}
 	return o, nil
+}
+
+// unitFor returns the unit of the packages that would run the cluster of b from file, or "" if there is none.
+func unitFor(b *bundle.Bundle, file string) string {
+	if file != configfile.SystemPath && file != configfile.MachineFile(b.ClusterID, b.Colocated) {
+		return ""
+	}
+	return systemd.Unit(b.ClusterID, file != configfile.SystemPath)
 }
 
 func lookupOwner(name string) (*bundle.Owner, error) {
@@ -169,12 +180,21 @@ func withInstallAdvice(err error) error {
 	return err
 }
 
-// checkServiceRuns returns an error if the systemd service would not run node n as owner.
-func checkServiceRuns(cfg *config.Config, n *config.Node, owner *bundle.Owner) error {
+// checkCanStart returns an error if unit would not run node n as owner. An empty unit stands for a background
+// process, which root must not start beside systemd, because the node would be missing after the next reboot.
+func checkCanStart(cfg *config.Config, n *config.Node, owner *bundle.Owner, unit string) error {
+	if unit == "" && systemd.Running() && os.Geteuid() == 0 {
+		return fmt.Errorf("--start: no systemd service reads %s, so the node would not return after a crash or a reboot. "+
+			"Next: install the deb or rpm package and omit --config and %s, "+
+			"or omit --start and run arakoon server from a service of your own", cfg.File, term.EnvConfig)
+	}
+	if unit == "" {
+		return nil
+	}
 	if local, err := configfile.LocalNode(cfg); err != nil || local != n {
 		return fmt.Errorf("--start: the service runs one node, and would not select %s, "+
 			"because several nodes or none have an address of this machine. "+
-			"Next: give the machine the host name %[1]s, or choose another file with --config", n.Name)
+			"Next: give the machine the host name %[1]s, or omit --start", n.Name)
 	}
 	if owner != nil && owner.Name != systemd.Service {
 		return term.UsageErrorf(
@@ -196,15 +216,15 @@ func checkBackupOwner(cfg *config.Config, owner *bundle.Owner) []string {
 
 // startInstalled starts a node whose bundle has been installed, and describes how it runs.
 func startInstalled(
-	ctx context.Context, a *term.App, cfg *config.Config, n *config.Node, owner *bundle.Owner, asService bool,
+	ctx context.Context, a *term.App, cfg *config.Config, n *config.Node, owner *bundle.Owner, unit string,
 ) (string, error) {
 	const failed = "the bundle is installed, but the node did not start: %v. Next: "
 	const retry = "correct the problem, and repeat this command without --new-cluster"
-	if asService {
-		if err := systemd.StartService(ctx); err != nil {
-			return "", fmt.Errorf(failed+"read journalctl -u %s, "+retry, err, systemd.Service)
+	if unit != "" {
+		if err := systemd.StartService(ctx, unit); err != nil {
+			return "", fmt.Errorf(failed+"read journalctl -u %s, "+retry, err, unit)
 		}
-		return "as the service " + systemd.Service, nil
+		return "as the service " + unit, nil
 	}
 	program, err := os.Executable()
 	if err != nil {

@@ -14,6 +14,8 @@ description: |-
 contents:
   - {src: bin/stage/arakoon, dst: /usr/bin/arakoon, file_info: {mode: 0755}}
   - {src: docs/deploy/arakoon.service, dst: /usr/lib/systemd/system/arakoon.service}
+  - {src: docs/deploy/arakoon@.service, dst: /usr/lib/systemd/system/arakoon@.service}
+  - {src: docs/deploy/package/logrotate, dst: /etc/logrotate.d/arakoon, type: config|noreplace, file_info: {mode: 0644}}
   - {src: docs/deploy/package/default, dst: /etc/default/arakoon, type: config|noreplace}
   - {src: bin/stage/arakoon.1.gz, dst: /usr/share/man/man1/arakoon.1.gz}
   - {src: bin/stage/bash, dst: /usr/share/bash-completion/completions/arakoon}
@@ -34,7 +36,9 @@ scripts:
 overrides:
   deb:
     depends: [passwd]
+    recommends: [logrotate]
   rpm:
     depends: [/usr/sbin/useradd]
+    recommends: [logrotate]
 rpm:
   buildhost: localhost # a fixed host name keeps the package reproducible

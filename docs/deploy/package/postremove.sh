@@ -1,11 +1,13 @@
 #!/bin/sh
 # Runs after the deb or rpm package is removed or purged. It keeps the data, the TLS keys, the
-# configuration file and the arakoon user.
+# configuration files and the arakoon user.
 set -e
 
 case "$1" in
 remove | purge | 0)
   [ ! -d /run/systemd/system ] || systemctl daemon-reload
-  [ ! -d /var/lib/arakoon ] || echo "arakoon: the data in /var/lib/arakoon was kept."
+  for dir in /var/lib/arakoon /var/lib/arakoon-*; do
+    [ ! -d "$dir" ] || echo "arakoon: the data in $dir was kept."
+  done
   ;;
 esac

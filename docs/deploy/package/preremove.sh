@@ -1,7 +1,14 @@
 #!/bin/sh
-# Stops the node before the deb or rpm package is removed. During an upgrade, the node keeps running.
+# Stops and disables the nodes before the deb or rpm package is removed. During an upgrade, they keep running.
 set -e
 
+stop_nodes() {
+  systemctl disable --now arakoon.service
+  # Disabling the template removes the links of all its units. A running unit may have no link.
+  systemctl disable arakoon@.service
+  systemctl stop 'arakoon@*.service'
+}
+
 case "$1" in
-remove | 0) [ ! -d /run/systemd/system ] || systemctl disable --now arakoon.service ;;
+remove | 0) [ ! -d /run/systemd/system ] || stop_nodes ;;
 esac
