@@ -3,6 +3,7 @@
 package system
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -18,6 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/cmd/e2e/internal/harness"
+	"github.com/openvstorage/arakoon-go/cmd/internal/term"
 )
 
 // debianMachines lists the machines of a debianSite, whose addresses are 192.168.1.10 to 192.168.1.12.
@@ -94,9 +96,14 @@ func (s *debianSite) shell(machine, script string) (string, error) {
 	return string(out), err
 }
 
+// run runs a script that must succeed. It repeats an update whose outcome is unknown, because the master can
+// change at any time on a busy machine.
 func (s *debianSite) run(machine, script string) string {
 	s.t.Helper()
 	out, err := s.shell(machine, script)
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == term.ExitUnknown {
+		return s.await(machine, script)
+	}
 	require.NoError(s.t, err)
 	return out
 }

@@ -48,33 +48,32 @@ func baseName(id string, colocated bool) string {
 // Choices returns the files in the default locations by their cluster IDs, and prefers the user's file to the
 // machine's. It returns nil if no cluster is colocated, because the machine then has a default cluster.
 func Choices() map[string]string {
-	colocated := slices.DeleteFunc(load(MachineFile("*", true), UserFile("*", true)), func(cfg *config.Config) bool {
+	named := loadAll(config.LoadClient, MachineFile("*", true), UserFile("*", true))
+	colocated := slices.DeleteFunc(named, func(cfg *config.Config) bool {
 		return !cfg.Colocated || filepath.Base(cfg.File) != cfg.ClusterID+".ini"
 	})
 	if len(colocated) == 0 {
 		return nil
 	}
 	files := map[string]string{}
-	for _, cfg := range append(load(ForMachine(), ForClient()), colocated...) {
+	for _, cfg := range append(loadAll(config.LoadClient, ForMachine(), ForClient()), colocated...) {
 		files[cfg.ClusterID] = cfg.File
 	}
 	return files
 }
 
-// neighbours returns the configurations beside the file at path and in the default locations.
+// neighbours returns the configurations of nodes beside the file at path and in the default locations.
 func neighbours(path string) []*config.Config {
-	return load(filepath.Join(filepath.Dir(path), "*.ini"),
+	return loadAll(config.Load, filepath.Join(filepath.Dir(path), "*.ini"),
 		MachineFile("*", true), UserFile("*", true), ForMachine(), ForClient())
 }
 
-// load returns the valid files that match the patterns, with the options of the nodes if they have them.
-func load(patterns ...string) (valid []*config.Config) {
+// loadAll returns the files that match the patterns and that load accepts.
+func loadAll(load func(string) (*config.Config, []config.Warning, error), patterns ...string) (valid []*config.Config) {
 	for _, pattern := range patterns {
 		paths, _ := filepath.Glob(pattern) // a directory that cannot be listed has no usable files
 		for _, path := range paths {
-			if cfg, _, err := config.Load(path); err == nil {
-				valid = append(valid, cfg)
-			} else if cfg, _, err := config.LoadClient(path); err == nil {
+			if cfg, _, err := load(path); err == nil {
 				valid = append(valid, cfg)
 			}
 		}
@@ -135,9 +134,7 @@ func resources(cfg *config.Config) []string {
 			all = append(all, fmt.Sprintf("port %d on %s", port, machine))
 		}
 		for _, path := range []string{n.Home, n.TLogDir, n.TLXDir, n.HeadDir, filepath.Join(n.LogDir, n.Name+".log")} {
-			if filepath.IsAbs(path) {
-				all = append(all, filepath.Clean(path)+" on "+machine)
-			}
+			all = append(all, filepath.Clean(path)+" on "+machine)
 		}
 	}
 	return all

@@ -35,13 +35,16 @@ func ChooseCluster(a *term.App) error {
 	if a.Flags.Config != "" || len(files) == 0 {
 		return nil
 	}
-	return term.UsageErrorf("choose one of this machine's clusters with --cluster or %s (%s), or pass --config FILE",
-		term.EnvCluster, strings.Join(slices.Sorted(maps.Keys(files)), ", "))
+	return term.ExitErrorf(term.ExitUsage,
+		"select one of this machine's clusters (%s). Next: pass --cluster NAME or --config FILE",
+		strings.Join(slices.Sorted(maps.Keys(files)), ", "))
 }
 
-// checkID returns an error if --cluster names another cluster than that of cfg.
+// checkID returns an error if --cluster names another cluster than that of cfg. ARAKOON_CLUSTER counts only
+// for a default file, because an explicit file overrides it.
 func checkID(a *term.App, cfg *config.Config) error {
-	if id := a.Flags.Cluster; id != "" && a.Flags.ClusterGiven && id != cfg.ClusterID {
+	isDefault := a.Flags.Config == "" && (cfg.File == configfile.ForClient() || cfg.File == configfile.ForMachine())
+	if id := a.Flags.Cluster; id != "" && (a.Flags.ClusterGiven || isDefault) && id != cfg.ClusterID {
 		return term.UsageErrorf("--cluster %s: %s configures cluster %s; pass the --endpoints or --config of %[1]s",
 			id, cfg.File, cfg.ClusterID)
 	}

@@ -65,7 +65,7 @@ type Flags struct {
 	Etcd bool // only the commands that work on either key space have this flag
 
 	// ClusterGiven is true if Cluster is from --cluster. Unlike ARAKOON_CLUSTER, which applies only to
-	// endpoints and to a machine with colocated clusters, the flag must match any configuration file.
+	// endpoints and to the default files, the flag must also match a file that the caller has named.
 	ClusterGiven bool
 }
 

@@ -15,6 +15,8 @@ contents:
   - {src: bin/stage/arakoon, dst: /usr/bin/arakoon, file_info: {mode: 0755}}
   - {src: docs/deploy/arakoon.service, dst: /usr/lib/systemd/system/arakoon.service}
   - {src: docs/deploy/arakoon@.service, dst: /usr/lib/systemd/system/arakoon@.service}
+  # The services must be able to read this directory, whatever the umask of "arakoon init".
+  - {dst: /etc/arakoon, type: dir, file_info: {mode: 0755}}
   - {src: docs/deploy/package/logrotate, dst: /etc/logrotate.d/arakoon, type: config|noreplace, file_info: {mode: 0644}}
   - {src: docs/deploy/package/default, dst: /etc/default/arakoon, type: config|noreplace}
   - {src: bin/stage/arakoon.1.gz, dst: /usr/share/man/man1/arakoon.1.gz}
