@@ -67,7 +67,8 @@ func TestColocatedClustersSurviveARestartAndTheLossOfADatacentre(t *testing.T) {
 	s.run("m10", "arakoon set colour red --cluster ovsdb")
 
 	// The same faults lose writes without the locality rule.
-	s.run("m10", "systemctl stop arakoon@voldrv; arakoon cluster recover --cluster voldrv --alone --yes; systemctl start arakoon@voldrv")
+	s.run("m10", "systemctl stop arakoon@voldrv; "+
+		"runuser -u arakoon -- arakoon cluster recover --cluster voldrv --alone --yes; systemctl start arakoon@voldrv")
 	require.NotEmpty(t, missing("voldrv"))
 }
 
