@@ -41,7 +41,7 @@ func TestColocatedClustersSurviveARestartAndTheLossOfADatacentre(t *testing.T) {
 			while true; do key=write/$(date +%s%N); arakoon set $key 1 --timeout 2s && echo $key >> `+cluster+`.acknowledged; done'`)
 	}
 	acknowledged := func(cluster string) []string {
-		return strings.Fields(readFile(t, s.root("m11")+"/root/"+cluster+".acknowledged"))
+		return strings.Fields(readFile(t, s.inHome("m11", cluster+".acknowledged")))
 	}
 	awaitWrites := func(cluster string) {
 		s.await("m11", fmt.Sprintf("[ $(wc -l < %s.acknowledged) -gt %d ]", cluster, len(acknowledged(cluster))+50))

@@ -60,6 +60,11 @@ func newDebianSite(t *testing.T, deb string) *debianSite {
 
 func (s *debianSite) root(machine string) string { return filepath.Join(s.dir, machine) }
 
+// inHome returns the path of a file in the directory where the commands of a machine run.
+func (s *debianSite) inHome(machine, name string) string {
+	return filepath.Join(s.root(machine), "root", name)
+}
+
 // boot starts a machine, and waits until systemd has started the enabled services.
 func (s *debianSite) boot(machine string) {
 	// Unlike "ip netns exec", nsenter does not hide the cgroups by mounting a new /sys.
@@ -88,7 +93,7 @@ func (s *debianSite) shell(machine, script string) (string, error) {
 	sent, _ := filepath.Glob(s.root(machine) + "/outbox/*:/*") // The pattern is valid.
 	for _, file := range sent {
 		recipient := strings.TrimSuffix(filepath.Base(filepath.Dir(file)), ":")
-		require.NoError(s.t, os.Rename(file, filepath.Join(s.root(recipient), "root", filepath.Base(file))))
+		require.NoError(s.t, os.Rename(file, s.inHome(recipient, filepath.Base(file))))
 	}
 	if err != nil {
 		err = fmt.Errorf("%s$ %s: %w\n%s", machine, script, err, out)
@@ -142,7 +147,7 @@ func (s *debianSite) follow(page, from, to string) {
 // installDeb installs or upgrades the package, and returns the output. A copy remains as arakoon.deb.
 func (s *debianSite) installDeb(machine, deb string) string {
 	s.t.Helper()
-	mustExec(s.t, "cp", deb, s.root(machine)+"/root/arakoon.deb")
+	mustExec(s.t, "cp", deb, s.inHome(machine, "arakoon.deb"))
 	return s.run(machine, "dpkg --install arakoon.deb")
 }
 

@@ -141,7 +141,10 @@ func installOptions(a *term.App, b *bundle.Bundle, f installFlags) (o bundle.Opt
 		}
 		return o, nil
 	}
-	o.ConfigFile = filepath.Clean(cmp.Or(o.ConfigFile, configfile.MachineFile(b.ClusterID, b.Colocated)))
+	o.ConfigFile = cmp.Or(o.ConfigFile, configfile.MachineFile(b.ClusterID, b.Colocated))
+	if clean := filepath.Clean(o.ConfigFile); unitFor(b, clean) != "" {
+		o.ConfigFile = clean
+	}
 	switch {
 	case f.owner != "":
 		if o.Owner, err = lookupOwner(f.owner); err != nil {

@@ -17,8 +17,10 @@ var commandBans = []struct {
 	except []string
 	reason string
 }{
-	// Nodes have their own identity, and the legacy command line has its own flags.
-	{"config", []string{"config.Load", "config.LoadClient"}, []string{"connect", "serve", "localcluster", "legacy"},
+	// Nodes have their own identity, and the legacy command line has its own flags. Package configfile
+	// compares the files of a machine, and connects with none of them.
+	{"config", []string{"config.Load", "config.LoadClient"},
+		[]string{"connect", "serve", "localcluster", "legacy", "configfile"},
 		"load the file through package connect, which applies the caller's credentials"},
 	// These packages write only to directories that they have created, or that "arakoon dev" has checked.
 	{"paths", []string{"os.Chmod", "os.Chown", "os.Create", "os.Lchown", "os.Link", "os.Mkdir", "os.MkdirAll",
