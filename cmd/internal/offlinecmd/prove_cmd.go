@@ -45,7 +45,8 @@ To continue the cluster from these files, use "arakoon cluster recover".`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if connect.ConfigPath(a) == "" {
 				return term.UsageErrorf(
-					"no configuration file specified: pass --config FILE, which lists the nodes' directories")
+					"no configuration file specified: pass --config FILE, which lists the nodes' directories, " +
+						"or --cluster NAME for a colocated cluster")
 			}
 			cfg, _, err := connect.LoadNodes(a, connect.ConfigPath(a))
 			if err != nil {

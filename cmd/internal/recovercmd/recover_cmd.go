@@ -153,7 +153,8 @@ func recoverCluster(ctx context.Context, a *term.App, args []string, f *recoverF
 func loadNodeConfig(a *term.App) (*config.Config, error) {
 	if connect.ConfigPath(a) == "" {
 		return nil, term.UsageErrorf(
-			"no configuration file specified: pass --config FILE, which lists the node's directories. " +
+			"no configuration file specified: pass --config FILE, which lists the node's directories, " +
+				"or --cluster NAME for a colocated cluster. " +
 				"For a member that was started with etcd's flags, write it as in docs/guides/etcd-binary.md")
 	}
 	cfg, warnings, err := connect.LoadNodes(a, connect.ConfigPath(a))
