@@ -62,16 +62,18 @@ func TestSizeLimit_DoesNotAffectTheUpdatesOfOtherNodes(t *testing.T) {
 	require.NoError(t, b.await(b.forward((master+1)%3, "new")).Err)
 }
 
-func TestSizeLimit_MeasuresAgainOnlyAfterEnoughWork(t *testing.T) {
-	b := newBench(t, 1, withSizeLimit(160))
+func TestSizeLimit_MeasuresRarelyUnlessTheLimitMayBeExceeded(t *testing.T) {
+	b := newBench(t, 1, withServerTimeouts, withSizeLimit(160))
 	b.elect()
 	b.pass(2 * time.Millisecond)
-	b.sms[0].resize(160 / remeasureDivisor)
+	b.sms[0].resize(100)
 	b.pass(2 * time.Millisecond)
 	require.Zero(t, b.status(0).Size.Bytes)
-	b.sms[0].resize(11)
+	b.pass(minRefreshPause)
+	require.EqualValues(t, 100, b.status(0).Size.Bytes)
+	b.sms[0].resize(161)
 	b.pass(2 * time.Millisecond)
-	require.EqualValues(t, 11, b.status(0).Size.Bytes)
+	require.True(t, b.status(0).Size.Exceeded)
 }
 
 func TestSizeLimit_AddsUpTheStepsOfAMeasurement(t *testing.T) {
