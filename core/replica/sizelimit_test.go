@@ -28,11 +28,11 @@ func (j *journal) resize(bytes int) {
 }
 
 func TestSizeLimit_RefusesOnlyUpdatesThatAddDataWhileItIsExceeded(t *testing.T) {
-	b := newBench(t, 1, withSizeLimit(100))
+	b := newBench(t, 1, withServerTimeouts, withSizeLimit(100))
 	r := b.nodes[b.elect()]
 	for _, size := range []int64{100, 101, 150, 100, 101, 3} {
 		b.sms[0].resize(int(size))
-		b.pass(2 * time.Millisecond)
+	b.pass(minRefreshPause)
 		require.Equal(t, SizeStatus{Limit: 100, Bytes: size, Exceeded: size > 100}, b.status(0).Size)
 		require.NoError(t, r.Validate([]byte("=overwrite")))
 		if size > 100 {
