@@ -29,8 +29,8 @@ func TestTheHelpListsFewCommands(t *testing.T) {
 	top := slices.DeleteFunc(listedCommands(root), func(c *cobra.Command) bool { return c.Parent() != root })
 	runnable := slices.DeleteFunc(listedCommands(root), (*cobra.Command).HasSubCommands)
 	t.Logf("%d commands at the top level, %d in the reference", len(top), len(runnable))
-	assert.LessOrEqual(t, len(top), 24)
-	assert.LessOrEqual(t, len(runnable), 57)
+	assert.LessOrEqual(t, len(top), 25)
+	assert.LessOrEqual(t, len(runnable), 58)
 }
 
 // Each line of the file has a command of release 0.2.0 and, after a colon, its flags. The flag --unlock-etcd

@@ -31,7 +31,7 @@ type topOptions struct {
 func TopCommand(a *term.App) *cobra.Command {
 	var o topOptions
 	c := &cobra.Command{
-		Use:   "top [clients | prefixes [PREFIX]]",
+		Use:   "top [clients|prefixes] [PREFIX]",
 		Short: "Show the busiest clients and the largest prefixes",
 		Long: `Show which clients cause the load of the cluster, and which prefixes fill the store.
 
@@ -47,11 +47,10 @@ estimates, because updates continue meanwhile. They need the right to read PREFI
 		Example: `  arakoon top
   arakoon top clients --limit 30
   arakoon top prefixes /registry/`,
-		ValidArgs: []string{"clients", "prefixes"},
-		Args:      cobra.ArbitraryArgs,
+		Args: cobra.MaximumNArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			o.clients = len(args) == 0 || len(args) == 1 && args[0] == "clients"
-			o.sizes = len(args) == 0 || len(args) <= 2 && args[0] == "prefixes"
+			o.sizes = len(args) == 0 || args[0] == "prefixes"
 			if !o.clients && !o.sizes || o.limit == 0 {
 				return term.UsageErrorf("usage: arakoon top [clients | prefixes [PREFIX]] [--limit N], where N is at least 1")
 			}
