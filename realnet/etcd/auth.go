@@ -64,6 +64,7 @@ func (s *Server) Authenticate(ctx context.Context, r *pb.AuthenticateRequest) (*
 // correct.
 func (c *caller) hash(ctx context.Context, compute func() bool) (correct bool, err error) {
 	correct, err = c.account.CheckPassword(ctx, func() bool {
+		c.hashed = true
 		c.conn.hashing.Add(1)
 		defer c.conn.hashing.Add(-1)
 		defer func(began time.Time) { c.usage.Working += time.Since(began) }(time.Now())

@@ -3,7 +3,6 @@ package etcd
 import (
 	"context"
 	"errors"
-	"strings"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -42,6 +41,7 @@ type caller struct {
 	usage guard.Request
 	// streams is true if the call may stay open indefinitely. Its messages are then recorded one by one.
 	streams bool
+	hashed  bool // true if the call has computed the hash of a password
 }
 
 type callerKey struct{}
@@ -133,11 +133,12 @@ func requiresMaster(ctx context.Context) bool {
 func (c *call) Serve(ctx context.Context, stream transport.Stream, desc grpc.StreamDesc) (err error) {
 	s := c.conn.server
 	m, began := s.meters.begin(c.method)
-	c.usage.Operation = c.method[strings.LastIndexByte(c.method, '.')+1:]
+	c.usage.Operation = m.name // c.method can be any text of the client
 	c.streams = desc.ClientStreams || c.kind != admission.ShortCall
 	defer func() {
 		took := m.end(ctx, began, err)
-		if !c.streams && c.method != pb.Maintenance_Snapshot_FullMethodName {
+		// A snapshot and the hash of a password are slow by design, and need no line in the log.
+		if !c.streams && !c.hashed && c.method != pb.Maintenance_Snapshot_FullMethodName {
 			c.usage.Took = took
 		}
 		c.account.Record(began.Add(took), &c.usage)

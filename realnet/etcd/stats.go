@@ -26,6 +26,7 @@ const unknownMethod = "unknown"
 
 type methodMeter struct {
 	timed bool
+	name  string // the method and its service without the package, such as KV/Range
 	// These fields hold the values of etcd's metric labels.
 	callType, service, method string
 
@@ -42,6 +43,9 @@ func newMethodMeters(methods methodTable) methodMeters {
 		service, method, _ := strings.Cut(name[1:], "/")
 		timed := !desc.ClientStreams && !desc.ServerStreams
 		all[name] = &methodMeter{timed: timed, callType: typeOf(desc), service: service, method: method}
+	}
+	for name, m := range all { // order does not matter
+		m.name = name[strings.LastIndexByte(name, '.')+1:]
 	}
 	return all
 }
@@ -85,10 +89,10 @@ func (m *methodMeter) end(ctx context.Context, began time.Time, err error) (took
 	return took
 }
 
-func (m *methodMeter) stats(method string) backend.MethodStats {
+func (m *methodMeter) stats() backend.MethodStats {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	st := backend.MethodStats{Name: method[strings.LastIndex(method, ".")+1:], InFlight: int64(m.started.Load()), Ended: map[string]uint64{},
+	st := backend.MethodStats{Name: m.name, InFlight: int64(m.started.Load()), Ended: map[string]uint64{},
 		Type: m.callType, Service: m.service, Method: m.method}
 	for code, n := range m.ended {
 		st.InFlight -= int64(n)
@@ -122,8 +126,8 @@ func (s *Server) Stats() backend.Stats {
 			st.ResponseBytes += pool.Held
 		}
 	}
-	for method, m := range s.meters { // the result is sorted below
-		if one := m.stats(method); one.InFlight > 0 || len(one.Ended) > 0 {
+	for _, m := range s.meters { // the result is sorted below
+		if one := m.stats(); one.InFlight > 0 || len(one.Ended) > 0 {
 			st.Methods = append(st.Methods, one)
 		}
 	}

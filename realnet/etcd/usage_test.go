@@ -113,3 +113,36 @@ func TestSizeLimit_RefusesOnlyUpdatesThatAddData(t *testing.T) {
 	awaitAlarms(0)
 	require.NoError(t, put("new", 0))
 }
+
+func TestClients_DoNotShowTheNameOfAnUnknownMethod(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, guard.Limits{})
+	conn := c.dial(0, "guest")
+	var operation string
+	nettest.Eventually(t, "the calls outweigh their connection", func() bool {
+		require.Error(t, conn.Invoke(c.ctx, "/x.\u009b2J/Erase", &pb.StatusRequest{}, &pb.StatusResponse{}))
+		for _, load := range c.ports[0].cfg.Gate.Clients() {
+			if load.User == "guest" {
+				operation = load.Operation
+			}
+		}
+		return operation != "connect"
+	})
+	require.Equal(t, unknownMethod, operation)
+}
+
+func TestSlowRequests_OmitTheHashingOfPasswords(t *testing.T) {
+	t.Parallel()
+	log := &nettest.LogBuffer{}
+	c := newCluster(t, 1, guard.Limits{}, func(cfg *server.Config) {
+		cfg.Log = slog.New(slog.NewTextHandler(log, nil))
+		cfg.SlowRequest = time.Hour
+		cfg.CostlyRequest = time.Nanosecond
+	})
+	_, err := pb.NewAuthClient(c.dial(0, "root")).UserAdd(c.ctx, &pb.AuthUserAddRequest{Name: "ann", Password: "password"})
+	require.NoError(t, err)
+	nettest.Eventually(t, "the call is counted", func() bool {
+		return c.ports[0].cfg.Gate.Clients()[0].Operation == "Auth/UserAdd"
+	})
+	require.NotContains(t, log.String(), "operation=Auth/UserAdd")
+}
