@@ -80,6 +80,12 @@ func (s *Server) fetchClients(ctx context.Context, m *clusterinfo.Member, caller
 	if net.ParseIP(host).IsUnspecified() {
 		host = address.Dialable(m.IPs)[0]
 	}
+	// Any local user could listen on the loopback port of a member on another machine, and receive the caller's token.
+	own := s.cfg.Nodes.Find(s.cfg.Name).IPs
+	sameMachine := slices.ContainsFunc(m.IPs, func(ip string) bool { return address.Loopback(ip) || slices.Contains(own, ip) })
+	if m.AdminPort == 0 || address.Loopback(host) && !sameMachine {
+		return nil, fmt.Errorf("node %s: it needs admin_port and admin_ip to be reachable from other machines", m.Name)
+	}
 	target := net.JoinHostPort(host, strconv.Itoa(m.AdminPort))
 	dial := func(context.Context, string, string) (net.Conn, error) {
 		return s.cfg.AdminDialer.Dial(ctx, m.Name, target)
