@@ -4,10 +4,13 @@ import (
 	"bufio"
 	"context"
 	"crypto/tls"
+	"net"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
@@ -72,4 +75,46 @@ func TestProgram_NeedsTheCurrentTokenAndTheCertificateOfItsNode(t *testing.T) {
 	require.NoError(t, program.Set(ctx, "k", nil))
 	require.NoError(t, root.Admin().AddUser(ctx, l.nodes[follower].Name))
 	require.ErrorIs(t, program.Set(ctx, "k", nil), client.ErrDenied)
+}
+
+// Without TLS, no revoked certificate closes the connections of a removed node.
+func TestProgram_LosesItsRoleWhenItsNodeIsRemoved(t *testing.T) {
+	t.Parallel()
+	tr := bootstrappedTrio(t, 1, nil)
+	token := native.NewProgramToken()
+	added := tr.machine("a", func(c *Config) { c.ProgramToken = token }, 0)
+	tr.insist(core.MemberOpAddLearner, added, "")
+
+	// The file of the master goes on listing the node as a learner.
+	tr.stop(0)
+	learner := tr.nodes[added]
+	learner.Learner = true
+	tr.configs[0].Nodes = append(slices.Clone(tr.configs[0].Nodes), learner)
+	tr.start(0)
+	master := tr.servers[tr.master()]
+	tr.await("the token", func() bool { return master.peers.NodeOfProgram(token) != "" })
+	require.NoError(t, tr.client.Admin().AddFirstUser(testContext(t), "root", "token of root"))
+
+	// connect returns a function that sends an update on one connection.
+	connect := func() func() *command.Error {
+		conn, err := net.Dial("tcp", master.ClientAddrs()[0].String())
+		require.NoError(t, err)
+		t.Cleanup(func() { _ = conn.Close() })
+		_, err = conn.Write(wire.AppendPrologueWithToken(nil, "ricky", token))
+		require.NoError(t, err)
+		return func() *command.Error {
+			_, err := conn.Write(wire.AppendUpdate(nil, command.Set{Key: "k"}))
+			require.NoError(t, err)
+			reply, err := wire.ReadReply(bufio.NewReader(conn), wire.OpSet)
+			require.NoError(t, err)
+			return reply.Err
+		}
+	}
+	set := connect()
+	require.Nil(t, set())
+
+	tr.insist(core.MemberOpRemove, added, "")
+	tr.await("the removal", func() bool { return master.protection.members.Load().WasRemoved("a") })
+	require.NotNil(t, set(), "on the open connection")
+	require.NotNil(t, connect()(), "on a new connection")
 }

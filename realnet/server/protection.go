@@ -208,6 +208,16 @@ func (p *protection) setMembers(m core.Membership) {
 	p.closeRevoked()
 }
 
+// nodeOfProgram implements native.Config.NodeOfProgram. It excludes a removed peer, which package peer still expects if
+// the configuration file lists it as a learner.
+func (s *Server) nodeOfProgram(token string) string {
+	node := s.peers.NodeOfProgram(token)
+	if node != s.cfg.Name && s.protection.members.Load().WasRemoved(node) {
+		return ""
+	}
+	return node
+}
+
 // notePolicy closes the connections whose certificates a new policy has revoked.
 func (p *protection) notePolicy(policy *auth.Policy) {
 	if policy != p.policy && !policy.SamePins(p.policy) {

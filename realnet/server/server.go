@@ -279,7 +279,7 @@ func (s *Server) startServices(ls *listeners) {
 		ClusterID: c.ClusterID, Name: c.Name, Settings: c.Settings, NodeSettings: c.NodeSettings,
 		Encrypted: c.TLS.Service, Authorities: s.protection.authorities, Witness: c.Nodes[c.self()].Witness,
 		Functions: c.Functions, Limits: c.Limits, Log: c.logOf(LogClients), Audit: audit,
-		Gate: s.gate, Watchers: s.watchers, Slots: s.slots, Tokens: c.tokens, NodeOfProgram: s.peers.NodeOfProgram,
+		Gate: s.gate, Watchers: s.watchers, Slots: s.slots, Tokens: c.tokens, NodeOfProgram: s.nodeOfProgram,
 		Singleton: s.singleton, Members: func() clusterinfo.Membership { return s.admin.Membership() },
 	}, s, ls.client)
 	s.admin = admin.New(admin.Config{

@@ -100,6 +100,8 @@ func (s *session) checkToken() *command.Error {
 	switch {
 	case s.user != command.Program && !policy.Open() && s.claimsProgram(policy, t.text):
 		return errUnknownProgram
+	case s.user == command.Program && !s.provesProgram(t.text): // the removal of a node does not change the policy
+		return errTokenChanged
 	case policy == t.checked:
 		return nil
 	}
