@@ -60,7 +60,7 @@ var (
 		ErrDiskFull)
 	// ErrSizeLimit is returned by Validate if the live data exceeds Config.MaxDataBytes and the update may add to it.
 	//
-	// The command-line client matches this text in server responses, so it must not change.
+	// The clients match this text in server responses, so it must not change.
 	ErrSizeLimit = errors.New("the data exceeds its size limit: only updates that add no data are accepted")
 	// ErrReadOnly is returned if Config.ReadOnly is set. The request was not executed.
 	ErrReadOnly = errors.New("this node is read-only")

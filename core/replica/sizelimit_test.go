@@ -32,7 +32,7 @@ func TestSizeLimit_RefusesOnlyUpdatesThatAddDataWhileItIsExceeded(t *testing.T) 
 	r := b.nodes[b.elect()]
 	for _, size := range []int64{100, 101, 150, 100, 101, 3} {
 		b.sms[0].resize(int(size))
-	b.pass(minRefreshPause)
+		b.pass(minRefreshPause)
 		require.Equal(t, SizeStatus{Limit: 100, Bytes: size, Exceeded: size > 100}, b.status(0).Size)
 		require.NoError(t, r.Validate([]byte("=overwrite")))
 		if size > 100 {

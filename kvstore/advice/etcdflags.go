@@ -70,6 +70,9 @@ var etcdFlagsSteps = [][2]string{
 	{"connect with a client certificate and run arakoon user add NAME, with the name in that certificate",
 		"run arakoon user add NAME, with a client certificate of that name over https, or else with --token-file"},
 
+	// Options
+	{"raise max_data_bytes", "raise --quota-backend-bytes"},
+
 	// Commands that need a configuration file
 	{"set backup_destination in the configuration file of every node, and restart the nodes one by one",
 		noContinuousCopy},

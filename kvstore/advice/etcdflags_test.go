@@ -40,5 +40,6 @@ func TestEveryStepIsReplacedByItsOwnEquivalentAndOnlyOnce(t *testing.T) {
 		assert.Equal(t, want, ForEtcdFlags(strings.ReplaceAll(step[0], "*", "m1")))
 		assert.Equal(t, want, ForEtcdFlags(want))
 	}
+	assert.NotContains(t, ForEtcdFlags(ReduceData), "max_data_bytes")
 	assert.Empty(t, EtcdFlagsHint("m1 is not a member. Next: arakoon status"))
 }

@@ -210,6 +210,9 @@ func TestErrorsDescribeTheFailure(t *testing.T) {
 	require.Equal(t, ErrUserFunction, sentinelFor(refused, wire.OpSequence))
 	full := &command.Error{Code: command.CodeBadInput, Message: replica.ErrDiskFull.Error()}
 	require.Equal(t, ErrLimit, sentinelFor(full, wire.OpUserFunction), "the function was never called")
+	full.Message = replica.ErrSizeLimit.Error()
+	require.Equal(t, ErrLimit, sentinelFor(full, wire.OpUserFunction))
+	require.Equal(t, ErrLimit, sentinelFor(full, wire.OpLoad), "an update of the etcd key space")
 	require.NoError(t, c.Set(ctx, "k", nil), "a failed user function disturbs nobody")
 	require.False(t, Retryable(err))
 }

@@ -181,9 +181,12 @@ func Retryable(err error) bool {
 	return errors.Is(err, ErrNoMaster) || errors.Is(err, ErrUnavailable) || errors.Is(err, ErrStale)
 }
 
-// diskFullText is the start of the message with which a master whose disk is full rejects any kind
-// of update. The protocol has no return code for that case.
-const diskFullText = "the disk of the master is nearly full"
+// These texts begin the messages with which a node rejects any kind of update if its disk is full or its data exceeds
+// the size limit. The protocol has no return code for these cases.
+const (
+	diskFullText  = "the disk of the master is nearly full"
+	sizeLimitText = "the data exceeds its size limit"
+)
 
 // sentinelFor maps a server's error response to one of the package's Err variables.
 func sentinelFor(e *command.Error, op wire.Op) error {
@@ -203,7 +206,7 @@ func sentinelFor(e *command.Error, op wire.Op) error {
 	case command.CodeUserFunctionFailure:
 		return ErrUserFunction
 	case command.CodeBadInput:
-		if strings.HasPrefix(e.Message, diskFullText) {
+		if strings.HasPrefix(e.Message, diskFullText) || strings.HasPrefix(e.Message, sizeLimitText) {
 			return ErrLimit
 		}
 		if op == wire.OpUserFunction || command.AboutCall(e.Message) {

@@ -147,7 +147,7 @@ func NextStep(err error) string {
 	case errors.Is(err, client.ErrStale):
 		return "wait until the node has caught up, or read without a stamp"
 	case errors.Is(err, client.ErrLimit) && strings.Contains(err.Error(), replica.ErrSizeLimit.Error()):
-		return advice.ReduceData
+		return "" // the node has added advice.ReduceData
 	case isDiskFull(err) && strings.Contains(err.Error(), advice.Compact):
 		return ""
 	case isDiskFull(err):
