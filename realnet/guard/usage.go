@@ -15,7 +15,7 @@ import (
 const (
 	// usagePeriod is the time after which a client's counters start again. A report covers the current period and
 	// the previous one.
-	usagePeriod = 30 * time.Second
+	usagePeriod = 15 * time.Second
 	// maxClients is the number of clients for which a node keeps counters.
 	maxClients = 4096
 	// maxKeyBytes is the length to which the keys in reports and in the log are truncated.
@@ -115,7 +115,7 @@ type ClientID struct {
 	Address string `json:"address"` // an IPv4 address, or an IPv6 network
 }
 
-// ClientLoad is the load that a client has caused in the last 30 to 60 seconds.
+// ClientLoad is the load that a client has caused in the last 15 to 30 seconds.
 type ClientLoad struct {
 	ClientID
 	// Load estimates the number of processors that the client has kept busy on the nodes that it is connected to.
@@ -222,7 +222,6 @@ type usage struct {
 	// folder add their cost to lead, and the others subtract theirs. If one such group causes more than half of the
 	// load, the example belongs to it.
 	example Request
-	folder  string
 	lead    time.Duration
 }
 
@@ -264,7 +263,7 @@ func (u *usage) advance(now time.Duration) {
 }
 
 func (u *usage) vote(r *Request, cost time.Duration) {
-	if r.Operation == u.example.Operation && strings.HasPrefix(r.Key, u.folder) {
+	if r.Operation == u.example.Operation && folderOf(r.Key) == folderOf(u.example.Key) {
 		u.lead += cost
 		return
 	}
@@ -272,8 +271,14 @@ func (u *usage) vote(r *Request, cost time.Duration) {
 	if u.lead < 0 {
 		u.lead = -u.lead
 		u.example = Request{Operation: r.Operation, Key: ShortKey(r.Key), End: ShortKey(r.End)}
-		u.folder = u.example.Key[:strings.LastIndexByte(u.example.Key, '/')+1]
+
 	}
+}
+
+// folderOf returns a key up to its last slash, but at least its first four bytes, which distinguish keys without slashes.
+func folderOf(key string) string {
+	key = key[:min(len(key), maxKeyBytes)]
+	return key[:max(strings.LastIndexByte(key, '/')+1, min(len(key), 4))]
 }
 
 // ShortKey returns a copy of as much of a key as a report shows. Retaining the key itself could keep a large request in

@@ -19,7 +19,7 @@ func users(loads []ClientLoad) (names []string) {
 	return names
 }
 
-func TestClients_CountersOutliveConnectionsForUpToAMinute(t *testing.T) {
+func TestClients_CountersOutliveConnectionsForAWhile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g, _ := newTestGate()
 		for range 10 {
@@ -34,8 +34,8 @@ func TestClients_CountersOutliveConnectionsForUpToAMinute(t *testing.T) {
 		require.Equal(t, ClientLoad{ClientID: ClientID{"job", "192.0.2.1"}, Requests: 1, Received: 100, Sent: 1000, Idle: 1,
 			Operation: "GET", Keys: "k"}, load)
 
-		time.Sleep(40 * time.Second)
-		require.InDelta(t, 0.2, g.Clients()[0].Requests, 1e-9)
+		time.Sleep(10 * time.Second)
+		require.InDelta(t, 0.5, g.Clients()[0].Requests, 1e-9)
 		time.Sleep(10 * time.Second)
 		require.Empty(t, g.Clients())
 	})
@@ -52,6 +52,7 @@ func TestClients_WaitingIsNotLoad(t *testing.T) {
 func TestClients_TheExampleBelongsToMostOfTheLoad(t *testing.T) {
 	g, _ := newTestGate()
 	a := openAs(g, "mixed")
+	record(a, Request{Operation: "Range"}) // a request without a key must not stand for all keys
 	for i := range 100 {
 		record(a, Request{Operation: "Range", Key: fmt.Sprint("jobs/", i), Working: time.Millisecond})
 		for range 10 {

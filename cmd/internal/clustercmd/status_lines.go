@@ -103,7 +103,7 @@ func clusterLines(c *diagnosis.Cluster, cfg *config.Config, all []nodeStatus) (l
 	responses := 0
 	for _, s := range all {
 		if s.report == c.Local && s.page.Etcd != nil && s.page.Applied > 0 {
-			lines = append(lines, s.page.Etcd.String())
+			lines = append(lines, strings.Replace(s.page.Etcd.String(), "this node", s.page.Name, 1))
 		}
 		if s.report != nil {
 			responses++

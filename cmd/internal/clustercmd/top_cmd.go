@@ -35,14 +35,14 @@ func TopCommand(a *term.App) *cobra.Command {
 		Short: "Show the busiest clients and the largest prefixes",
 		Long: `Show which clients cause the load of the cluster, and which prefixes fill the store.
 
-A client is a user at an address. Its rates cover the last 30 to 60 seconds on all nodes,
+A client is a user at an address. Its rates cover the last 15 to 30 seconds on all nodes,
 including closed connections. LOAD is an estimate, in percent of one processor. TYPICAL
 REQUEST is an example of the requests that cause most of that load. This list needs the
 right to read all keys, and the admin port of every node. If a node is missing, the
 command shows the rest and fails.
 
 The sizes of prefixes count keys and current values, without history. One node reads all
-keys with PREFIX, which takes about a second for a few million keys. The sizes are
+keys with PREFIX, which takes about a second for two million keys. The sizes are
 estimates, because updates continue meanwhile. They need the right to read PREFIX.`,
 		Example: `  arakoon top
   arakoon top clients --limit 30

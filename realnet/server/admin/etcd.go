@@ -45,7 +45,7 @@ func (p *EtcdPage) String() string {
 	case p.Port == nil:
 		return keys + ", no etcd_port"
 	default:
-		return fmt.Sprintf("%s, %d watchers", keys, p.Port.Watchers)
+		return fmt.Sprintf("%s, %d watchers on this node", keys, p.Port.Watchers)
 	}
 }
 
