@@ -4,6 +4,7 @@ package monitoring
 
 import (
 	"bytes"
+	"cmp"
 	"flag"
 	"fmt"
 	"net/http/httptest"
@@ -125,7 +126,8 @@ func TestStatusPage(t *testing.T) {
 					size := b.open(t, server.URL, w)
 					checkPage(t, b, dir, s.name, w, size)
 					if name := s.images[w]; name != "" {
-						saveImage(t, dir, name, b.screenshot(t, 0, size.Width, min(size.DetailsTop, maxImageHeight)))
+						height := min(cmp.Or(size.DetailsTop, size.ContentHeight), maxImageHeight)
+						saveImage(t, dir, name, b.screenshot(t, 0, size.Width, height))
 					}
 					if s.events != "" && w == wideLight {
 						saveImage(t, dir, s.events, b.screenshot(t, size.EventsTop, size.Width, min(size.ContentHeight-size.EventsTop, maxImageHeight)))
