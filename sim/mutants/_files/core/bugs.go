@@ -295,12 +295,12 @@ var (
 
 	// The limit on the size of the data.
 	BugSizeLimitInApply     = bug("size-limit-in-apply", "seed 270000000000001", "commit-is-chosen", "a node whose size limit is exceeded skips the chosen updates that add data")
-	BugSizeLimitOfMaster    = bug("size-limit-of-master", "seed 270000000000003", "response-in-time", "the master applies its own size limit to the updates that other nodes have accepted and forwarded")
+	BugSizeLimitOfMaster    = bug("size-limit-of-master", "seed 270000000000004", "response-in-time", "the master applies its own size limit to the updates that other nodes have accepted and forwarded")
 	BugSizeAlarmStays       = bug("size-alarm-stays", "seed 270000000000001", "size-limit", "a node stops measuring its data once the size limit is exceeded")
 	BugSizeSurvivesStore    = bug("size-survives-store", "seed 270000000000011", "size-limit", "a node keeps the measured size of a store that a snapshot has replaced")
 	BugSizeOmitsEtcd        = bug("size-omits-etcd", "seed 270000000000002", "size-limit", "the etcd key space does not count towards the size limit")
 	BugSizeStepSkipsKey     = bug("size-step-skips-key", "seed 270000000000013", "size-limit", "a measurement omits the key at which its previous step has stopped")
-	BugLongerValueAccepted  = bug("longer-value-accepted", "seed 270000000000002", "size-limit", "replacing a value with a longer one does not count as adding data")
+	BugLongerValueAccepted  = bug("longer-value-accepted", "seed 270000000000001", "size-limit", "replacing a value with a longer one does not count as adding data")
 	BugEtcdOverwriteRefused = bug("etcd-overwrite-refused", "seed 270000000000002", "size-limit", "a node whose size limit is exceeded refuses every put and lease grant of the etcd key space")
 
 	// The client ports, the peer transport and the event loop, which only the whole-server simulation runs.
