@@ -92,6 +92,9 @@ func TestSizeLimit_RefusesOnlyUpdatesThatAddData(t *testing.T) {
 	require.NoError(t, c.root.Set(c.ctx, "native", make([]byte, 60_000)))
 	awaitAlarms(3)
 
+	_, metrics := nettest.HTTPGet(t, c.servers[follower].AdminAddr(), "/metrics")
+	require.Regexp(t, `\narakoon_data_bytes 120\d{3}\n`, metrics)
+	require.Contains(t, metrics, "\narakoon_max_data_bytes 100000\n")
 	require.ErrorIs(t, put("new", 0), rpctypes.ErrGRPCNoSpace)
 	require.ErrorIs(t, put("leader", 11), rpctypes.ErrGRPCNoSpace)
 	require.ErrorIs(t, c.root.Set(c.ctx, "new", nil), client.ErrLimit)

@@ -33,6 +33,9 @@ func requireShippedMetrics(t *testing.T, page string) {
 			if strings.HasPrefix(name, "arakoon_backup_") {
 				continue // These need a destination, so package server checks them in requireShippedBackupMetrics.
 			}
+			if name == "arakoon_data_bytes" || name == "arakoon_max_data_bytes" {
+				continue // These need a size limit, so TestSizeLimit_RefusesOnlyUpdatesThatAddData in package etcd checks them.
+			}
 			found := strings.Contains(page, "\n"+name+" ") || strings.Contains(page, "\n"+name+"{")
 			require.True(t, found, "%s names %s, which no node reports", file, name)
 		}
