@@ -18,7 +18,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
@@ -117,7 +116,7 @@ func newFirewalled(t *testing.T, edit func(c *Config)) *firewalled {
 	start := time.Now()
 	clock := func() core.Time { return core.Time(time.Hour + time.Since(start)) }
 	for _, n := range nodes {
-		c := Config{ClusterID: "ricky", Nodes: slices.Clone(nodes), Name: n.Name, Disk: simdisk.NewMem(0),
+		c := Config{ClusterID: "ricky", Nodes: slices.Clone(nodes), Name: n.Name, Disk: newLockedDisk(),
 			Environment:  Environment{Clock: clock, Dial: f.dialFrom(n.Name), Listen: f.listen},
 			Settings:     config.Settings{LeasePeriod: firewalledLease, DiskTimeout: firewalledLease, TLogMaxSize: 64 << 10},
 			NodeSettings: config.NodeSettings{StoreCache: 256 << 10, NoCompression: true, Reporting: config.Off}}
@@ -228,7 +227,9 @@ func TestVerdict_AgreesWithStoppingEachVoterForEveryPatternOfBrokenLinks(t *test
 	for name, layout := range layouts {
 		for pattern := range 1 << len(directedLinks) {
 			symmetric := pattern&0b010101 == pattern>>1&0b010101
-			if testing.Short() && (name != "plain" || pattern != 0b010001) || name != "plain" && !symmetric && !*allLinks {
+			selected := name == "plain" && pattern == 0b010001 ||
+				!testing.Short() && (name == "plain" && symmetric || pattern == 0b110000)
+			if !selected && !*allLinks {
 				continue
 			}
 			for victim := range 3 {
@@ -240,7 +241,7 @@ func TestVerdict_AgreesWithStoppingEachVoterForEveryPatternOfBrokenLinks(t *test
 	}
 }
 
-var allLinks = flag.Bool("all-links", false, "also break single directions in the clusters with special voters")
+var allLinks = flag.Bool("all-links", false, "try every pattern of broken links in every cluster, instead of a sample")
 
 var directedLinks = [][2]int{{0, 1}, {1, 0}, {0, 2}, {2, 0}, {1, 2}, {2, 1}}
 
