@@ -33,6 +33,7 @@ import (
 //	   Snapshot chunks, store files and heartbeat responses mark an unverified copy (see digests.go).
 //	   Members can be added by address and have IDs for etcd's API, through any node (see reservation.go).
 //	   A program that embeds a node has a role, and a handshake announces the hash of its token (see command.Program).
+//	   The digests hash updates and large values with XXH3 (see kvstore/digest.go).
 const (
 	// OldestVersion is the lowest protocol version that this binary supports.
 	OldestVersion byte = 6

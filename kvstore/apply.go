@@ -1,6 +1,7 @@
 package kvstore
 
 import (
+	"bytes"
 	"fmt"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -44,7 +45,7 @@ func (s *Store) Apply(t core.Transition, wanted bool) ([]any, error) {
 		return nil, s.applyErr
 	}
 	s.applied = i
-	s.log = t.After
+	s.setLogState(t.After)
 	s.changes.EndInstance()
 	s.countWrites(v, len(t.Updates))
 	if s.isFreezePoint(v) {
@@ -58,10 +59,26 @@ func (s *Store) Apply(t core.Transition, wanted bool) ([]any, error) {
 	return results, nil
 }
 
+// minMemtableShare is the divisor that determines the share of the store file (one sixteenth) to which the
+// memtables of a large store grow.
+const minMemtableShare = 16
+
+// memtablesPerPoint returns the current number of memtables between two freeze points.
+//
+// With keys in random order, a checkpoint rewrites a leaf for almost every key, until its memtable has about as
+// many keys as the tree has leaves. The memtables must therefore grow with the store, or a load would slow down.
+func (s *Store) memtablesPerPoint() uint64 {
+	n := s.opts.SmallStoreMemtables
+	if root := s.base.p.Load().root; root != nil {
+		n = min(n, minMemtableShare*s.opts.CheckpointBytes/uint64(root.FileBytes()))
+	}
+	return max(n, s.opts.MemtablesPerPoint)
+}
+
 // memtableLimits returns the number of entries and bytes at which the mutable memtable is full.
 func (s *Store) memtableLimits() (entries, bytes uint64) {
 	c := &s.counters
-	n := s.opts.MemtablesPerPoint
+	n := s.memtablesPerPoint()
 	return memtableLimit(s.opts.CheckpointEntries, c.entries, c.memtableEntries, n), memtableLimit(s.opts.CheckpointBytes, c.bytes, c.memtableBytes, n)
 }
 
@@ -85,13 +102,13 @@ func memtableLimit(interval, sincePoint, size, n uint64) uint64 {
 }
 
 // freezeIfMemtableFull starts a local checkpoint between two cluster-wide ones, to keep memtables
-// small. It does nothing if Options.MemtablesPerPoint is 1, the store has
+// small. It does nothing if there is only one memtable per freeze point, the store has
 // no file, or a checkpoint is pending.
 func (s *Store) freezeIfMemtableFull() {
 	c := &s.counters
 	entries, bytes := s.memtableLimits()
 	full := c.memtableEntries >= entries || c.memtableBytes >= bytes
-	if b := s.base.p.Load(); s.opts.MemtablesPerPoint > 1 && full && b.root != nil && b.immutable == nil {
+	if b := s.base.p.Load(); full && s.memtablesPerPoint() > 1 && b.root != nil && b.immutable == nil {
 		s.freeze(false)
 	}
 }
@@ -101,6 +118,7 @@ func (s *Store) freezeIfMemtableFull() {
 func (s *Store) execute(t *core.Transition, wanted bool) (results []any) {
 	s.txn.calls.missing = nil
 	s.work = s.work[:0]
+	s.chain.fast = s.usesFastHash()
 	s.chain.begin(t.Instance, len(t.Updates))
 	if !t.Executes {
 		s.chain.hashBytes(t.Value)
@@ -266,6 +284,14 @@ func (s *Store) ChangeFeed() *changefeed.Feed { return s.changes.ChangeFeed() }
 
 // LogState implements core.Applier.
 func (s *Store) LogState() core.LogState { return s.log }
+
+// setLogState replaces s.log, and decodes its setting if that has changed.
+func (s *Store) setLogState(log core.LogState) {
+	if !bytes.Equal(log.Setting, s.log.Setting) {
+		s.setting, _ = core.DecodeSetting(log.Setting) // an undecodable setting counts as the zero value
+	}
+	s.log = log
+}
 
 // View implements core.Applier. The concrete type of the result is *View.
 func (s *Store) View() core.View {

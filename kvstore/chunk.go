@@ -26,6 +26,7 @@ type chunkWriter struct {
 	headsOnly bool
 	lengths   []int
 
+	values tree.ValueReader
 	unread []tree.Value
 	gaps   []int // gaps[k] is the offset in chunk of unread[k]
 }
@@ -90,7 +91,7 @@ func (w *chunkWriter) add(tag string, key []byte, value tree.Value) error {
 
 // fillGaps copies the values that add has skipped into the chunk.
 func (w *chunkWriter) fillGaps() error {
-	if err := tree.ReadValues(w.unread); err != nil {
+	if err := w.values.Read(w.unread); err != nil {
 		return err
 	}
 	for k := range w.unread {

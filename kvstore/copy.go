@@ -71,10 +71,7 @@ func (c Copy) fill(in core.Import, e core.Export) (err error) {
 
 // Cluster returns the incarnation of the cluster that the store belongs to, or zero if the store
 // does not record it.
-func (s *Store) Cluster() core.Incarnation {
-	setting, _ := core.DecodeSetting(s.log.Setting) // an undecodable setting yields the zero incarnation
-	return setting.Members.Cluster
-}
+func (s *Store) Cluster() core.Incarnation { return s.setting.Members.Cluster }
 
 // SetInFile sets a key directly in a store file, bypassing the log. The file must not be open
 // elsewhere. Because its content no longer corresponds to any log, the file is marked as a backup,

@@ -8,6 +8,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
+	"github.com/zeebo/xxh3"
 )
 
 // Digest is a content digest: the sum, modulo 2^128, of the hashes of all entries. The digest of an
@@ -45,6 +46,14 @@ func contentDigest(root *tree.Root) core.Digest {
 	return core.Digest{Instance: m.Applied, Kind: core.DigestContent, Sum: contentSum(root.Keys(), root.Sum(), rest)}
 }
 
+// FastHashSince is the first protocol version in which updates, large MVCC values and backups are hashed with XXH3.
+// See "Hash functions" in DESIGN.md.
+const FastHashSince = 8
+
+// usesFastHash reports whether the next instance is hashed by the rules of FastHashSince. The version comes from
+// the log, so every replica and every replay changes its rules at the same instance.
+func (s *Store) usesFastHash() bool { return s.setting.Version >= FastHashSince }
+
 // chainBuffer is the number of bytes that are buffered before they are hashed. A larger buffer does
 // not improve performance.
 const chainBuffer = 8 << 10
@@ -68,7 +77,8 @@ func (c Chain) digest(i core.Instance) core.Digest {
 //	0 u8 | 1 u8 and the length of the value u32, count u64
 //
 // with little-endian numbers. A control entry or a malformed batch has count 0, followed by its
-// length as u32 and its value.
+// length as u32 and its value. From protocol version 8 on, the 16 bytes of its XXH3 hash take the place
+// of the length and the bytes of each update.
 //
 // Only the length of a result's value is hashed, because a short update can return a large value.
 // The content digests cover the bytes of such values.
@@ -80,6 +90,7 @@ type chainHasher struct {
 	value Chain
 	hash  hash.Hash
 	buf   []byte // bytes that have not been hashed yet
+	fast  bool   // see Store.usesFastHash
 }
 
 func newChainHasher() chainHasher { return chainHasher{hash: sha256.New()} }
@@ -96,7 +107,12 @@ func (c *chainHasher) begin(i core.Instance, updates int) {
 
 // hashUpdate hashes an update and its outcome.
 func (c *chainHasher) hashUpdate(update []byte, o *outcome) {
-	c.hashBytes(update)
+	if c.fast {
+		sum := xxh3.Hash128(update).Bytes()
+		c.buf = append(c.buf, sum[:]...)
+	} else {
+		c.hashBytes(update)
+	}
 	c.buf = binary.LittleEndian.AppendUint32(c.buf, uint32(o.Code))
 	if o.textUnchained {
 		c.hashBytes(nil)
@@ -115,7 +131,7 @@ func (c *chainHasher) hashUpdate(update []byte, o *outcome) {
 // keeps enough free space for the fixed-size fields that are appended between two calls.
 func (c *chainHasher) hashBytes(b []byte) {
 	c.buf = binary.LittleEndian.AppendUint32(c.buf, uint32(len(b)))
-	if len(c.buf)+len(b)+32 <= cap(c.buf) {
+	if len(c.buf)+len(b)+48 <= cap(c.buf) {
 		c.buf = append(c.buf, b...)
 		return
 	}

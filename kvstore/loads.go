@@ -73,9 +73,8 @@ func (s *Store) recordLoad(caller string, u command.RecordLoad) error {
 const loadSharesSince = 7
 
 func (s *Store) withinLoadShare(user string, loads []Load) bool {
-	setting, _ := core.DecodeSetting(s.log.Setting) // an undecodable setting has version 0
 	own := slices.DeleteFunc(slices.Clone(loads), func(l Load) bool { return l.User != user })
-	return setting.Version < loadSharesSince ||
+	return s.setting.Version < loadSharesSince ||
 		s.Policy().WithinShare(user, len(appendLoads(nil, own)), len(appendLoads(nil, loads)), maxLoadsBytes)
 }
 

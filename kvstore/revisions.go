@@ -162,6 +162,7 @@ func (s *Store) executeMVCC(caller string, u command.MVCCUpdate) outcome {
 	if err := s.mayExecuteMVCC(caller, u); err != nil {
 		return policyOutcome(err)
 	}
+	space.executor.FastHash = s.usesFastHash()
 	r := space.executor.ExecuteAs(space, s.ownerFor(caller), u.Request)
 	space.stopIfFatal(&r)
 	return outcome{Result: summaryOf(&r), mvccResult: &r, textUnchained: r.Refusal != 0}
@@ -176,12 +177,11 @@ const seededLeasesSince = 7
 // would renew the lease of another client, and both would hold the same lock. The seed and the
 // version both come from the log, so every replica and every replay computes the same IDs.
 func (s *Store) leaseSeed() uint32 {
-	setting, _ := core.DecodeSetting(s.log.Setting) // an undecodable setting has version 0
-	barriers := setting.Lineage.Len()
-	if setting.Version < seededLeasesSince || barriers == 0 {
+	barriers := s.setting.Lineage.Len()
+	if s.setting.Version < seededLeasesSince || barriers == 0 {
 		return 0
 	}
-	_, tag := setting.Lineage.At(barriers - 1)
+	_, tag := s.setting.Lineage.At(barriers - 1)
 	return tag
 }
 

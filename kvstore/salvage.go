@@ -237,7 +237,9 @@ func (s *Store) Rebind(r RebindOptions) error {
 	if r.Policy != nil {
 		s.policy.Store(r.Policy)
 	}
-	s.log.Setting = r.Setting
+	log := s.log
+	log.Setting = r.Setting
+	s.setLogState(log)
 	s.owner.incarnation = r.Owner
 	s.owner.contentDigests = nil
 	s.counters.entries = 0

@@ -50,6 +50,9 @@ type Options struct {
 	// checkpoints are split across. Each memtable is written in its own local checkpoint. A higher
 	// value saves memory and does not affect digests. Zero means 1.
 	MemtablesPerPoint uint64
+	// SmallStoreMemtables is a higher number of memtables for a small store, whose checkpoints have few leaves
+	// to rewrite. As the store file grows, the number falls to MemtablesPerPoint. Zero has no effect.
+	SmallStoreMemtables uint64
 	// VacuumPages is the threshold for shrinking the file. Normally, the file shrinks when more
 	// than this many pages, and more than a quarter of the file, are free (see
 	// tree.Options.VacuumPages). Zero selects tree.DefaultVacuumPages.
@@ -112,7 +115,8 @@ type Store struct {
 	// fields. The exceptions are the atomic fields, which any goroutine may read.
 	applied       core.Instance
 	log           core.LogState
-	revisionFloor int64 // see RevisionFloor
+	setting       core.Setting // log.Setting, decoded
+	revisionFloor int64        // see RevisionFloor
 	chain         chainHasher
 	applyingAt    core.WallTime // time of the instance that is being applied
 	txn           txn
@@ -241,7 +245,7 @@ func (s *Store) load(t *tree.Tree) error {
 	o.contentDigests = m.contentDigests
 	o.unverifiedCopy = t.Meta().UnverifiedCopy
 	s.applied = t.Meta().Applied
-	s.log = m.log
+	s.setLogState(m.log)
 	s.revisionFloor = m.revisionFloor
 	s.chain.value = m.chain
 	s.applyErr = nil

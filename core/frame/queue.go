@@ -18,7 +18,9 @@ const (
 	// forwardShare is the number of consensus bytes after which a waiting forward lane gets one
 	// turn, so that it is not starved.
 	forwardShare = 7 * FragmentSize
-	keepBuffer   = 1 << 20 // capacity in bytes of the largest buffer kept for reuse
+	// keepBuffer is the capacity in bytes of the largest buffer that is kept for reuse. It holds a few chunks of a
+	// snapshot.
+	keepBuffer = 4 << 20
 )
 
 // Queue is the send queue of one connection. It collects messages into frames, and decides in which

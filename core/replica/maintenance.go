@@ -17,6 +17,11 @@ const (
 // maintenanceInterval is the maximum interval between checks for log maintenance work.
 const maintenanceInterval = time.Second
 
+// compressionPauseFactor is the length of the pause after a job that compresses a part of a segment, as a multiple
+// of the job's duration. Nothing waits for compression, so it must leave the processors and the disk to requests,
+// backups and snapshots. There is no pause while the log is short of space or a collapse is running.
+const compressionPauseFactor = 9
+
 // logMaintenance compresses, removes and preallocates log segments, one job at a time.
 type logMaintenance struct {
 	activityBase
@@ -141,7 +146,7 @@ func (u *logMaintenance) start(now core.Time) {
 		u.r.admin.finishCollapse(now)
 		return
 	}
-	u.startJob(JobMaintenance, j.Run, func(now core.Time) { u.finish(now, j) })
+	u.startJob(JobMaintenance, j.Run, func(end core.Time) { u.finish(end, j, end.Sub(now)) })
 }
 
 // retention returns how much log to keep in addition to the entries that are still needed. A
@@ -160,7 +165,7 @@ func (u *logMaintenance) retention() tlog.Retention {
 	return u.r.cfg.Retention
 }
 
-func (u *logMaintenance) finish(now core.Time, j *tlog.MaintenanceJob) {
+func (u *logMaintenance) finish(now core.Time, j *tlog.MaintenanceJob, took time.Duration) {
 	err := u.r.log.FinishMaintenance(j)
 	if err != nil {
 		u.lastError = err.Error()
@@ -169,5 +174,8 @@ func (u *logMaintenance) finish(now core.Time, j *tlog.MaintenanceJob) {
 	}
 	u.lastError = ""
 	u.dueAt = now
+	if j.Kind() == tlog.MaintenanceCompress && !u.r.space.short && u.r.admin.collapse == nil {
+		u.dueAt = now.Add(min(compressionPauseFactor*took, maintenanceInterval))
+	}
 	u.r.admin.noteCollapseProgress(now)
 }

@@ -213,6 +213,9 @@ func (l *Log) hasSpace(bytes int64) bool {
 	return err == nil && free >= l.maintenance.needFree && free >= uint64(bytes+l.opts.TLogMaxSize)
 }
 
+// Kind returns the type of work that the job performs.
+func (j *MaintenanceJob) Kind() MaintenanceKind { return j.kind }
+
 // Run performs the job's I/O. It may be called on any goroutine.
 func (j *MaintenanceJob) Run() {
 	j.ran = true

@@ -81,7 +81,11 @@ func NewEncoder(snapshot core.Export, o Origin) (*Encoder, error) {
 	if err != nil {
 		return nil, err
 	}
-	e := &Encoder{snapshot: snapshot, w: newContainerWriter(typeBackup), ChunkBytes: chunkBytes,
+	format := byte(firstFormat)
+	if setting, _ := core.DecodeSetting(summary.Setting); setting.Version >= kvstore.FastHashSince {
+		format = fastFormat
+	}
+	e := &Encoder{snapshot: snapshot, w: newContainerWriter(typeBackup, format), ChunkBytes: chunkBytes,
 		Info: Info{Origin: o, Summary: summary, MVCCKeys: counters.Keys, Leases: counters.Leases, Revision: counters.Revision}}
 	e.w.add(e.Info.encodeHeader())
 	e.w.add(manifest)

@@ -13,6 +13,8 @@ import (
 	"slices"
 
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/zeebo/xxh3"
 )
 
 // Every object is a container: a preamble, frames, and a last frame that holds the SHA-256 hash of
@@ -23,9 +25,13 @@ import (
 //
 // The checksums of a frame let a reader trust the first frames without reading the rest, and keep it
 // from decompressing damaged data. The hash detects frames that are missing or out of order.
+//
+// In fastFormat, the 16 bytes of its XXH3 hash take the place of each payload in the input of SHA-256. Only
+// full backups use that format, from protocol version 8 on.
 const (
 	magic            = "ARAKOON"
-	formatVersion    = 1
+	firstFormat      = 1
+	fastFormat       = 2
 	preambleBytes    = len(magic) + 2
 	frameHeaderBytes = 1 + 4*4
 	// maxFrameBytes exceeds the largest log entry and the largest chunk of a snapshot.
@@ -86,16 +92,36 @@ var (
 	decompressor, _ = zstd.NewReader(nil, zstd.WithDecoderConcurrency(2), zstd.WithDecoderMaxMemory(maxFrameBytes))
 )
 
+// containerHash computes the Checksum of a container.
+type containerHash struct {
+	hash.Hash
+	format byte
+}
+
+func newContainerHash(preamble []byte) containerHash {
+	h := containerHash{Hash: sha256.New(), format: preamble[preambleBytes-1]}
+	h.Write(preamble)
+	return h
+}
+
+func (h containerHash) addFrame(header, stored []byte) {
+	h.Write(header)
+	if h.format == fastFormat {
+		sum := xxh3.Hash128(stored).Bytes()
+		stored = sum[:]
+	}
+	h.Write(stored)
+}
+
 // containerWriter encodes a container into a buffer, which the caller may drain between frames.
 type containerWriter struct {
 	buf  []byte
-	hash hash.Hash
+	hash containerHash
 }
 
-func newContainerWriter(objectType byte) *containerWriter {
-	w := &containerWriter{buf: append([]byte(magic), objectType, formatVersion), hash: sha256.New()}
-	w.hash.Write(w.buf)
-	return w
+func newContainerWriter(objectType, format byte) *containerWriter {
+	preamble := append([]byte(magic), objectType, format)
+	return &containerWriter{buf: preamble, hash: newContainerHash(preamble)}
 }
 
 // add appends a frame, which is compressed if that makes it shorter.
@@ -112,7 +138,7 @@ func (w *containerWriter) add(payload []byte) {
 		w.buf = append(w.buf[:body], payload...)
 	}
 	putFrameHeader(w.buf[start:], frameType, len(payload))
-	w.hash.Write(w.buf[start:])
+	w.hash.addFrame(w.buf[start:body], w.buf[body:])
 }
 
 // end appends the last frame.
@@ -145,14 +171,14 @@ func putFrameHeader(frame []byte, frameType byte, length int) {
 type containerReader struct {
 	name     string
 	from     io.Reader
-	hash     hash.Hash
+	hash     containerHash
 	offset   int64
 	stored   []byte   // reusable buffer for compressed payloads
 	checksum Checksum // set once the last frame has been read
 }
 
 func newContainerReader(name string, from io.Reader, objectType byte) (*containerReader, error) {
-	r := &containerReader{name: name, from: from, hash: sha256.New()}
+	r := &containerReader{name: name, from: from}
 	var preamble [preambleBytes]byte
 	if err := r.fill(preamble[:]); err != nil {
 		return nil, err
@@ -160,10 +186,11 @@ func newContainerReader(name string, from io.Reader, objectType byte) (*containe
 	if string(preamble[:len(magic)]) != magic || preamble[len(magic)] != objectType {
 		return nil, damaged(name, "is damaged or is not of the expected kind: it begins with %q", preamble[:])
 	}
-	if version := preamble[len(magic)+1]; version != formatVersion {
-		return nil, damaged(name, "is damaged or was written by a newer release: its format is %d, and this binary reads format %d", version, formatVersion)
+	if version := preamble[len(magic)+1]; version != firstFormat && version != fastFormat {
+		return nil, damaged(name, "is damaged or was written by a newer release: its format is %d, "+
+			"and this binary reads formats %d and %d", version, firstFormat, fastFormat)
 	}
-	r.hash.Write(preamble[:])
+	r.hash = newContainerHash(preamble[:])
 	return r, nil
 }
 
@@ -224,8 +251,7 @@ func (r *containerReader) next(into []byte) ([]byte, error) {
 	if err != nil || len(payload) != int(length) {
 		return nil, r.corrupt(start)
 	}
-	r.hash.Write(header[:])
-	r.hash.Write(stored)
+	r.hash.addFrame(header[:], stored)
 	return payload, nil
 }
 

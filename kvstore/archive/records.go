@@ -146,7 +146,7 @@ func ReadVerification(b Bucket, timeline int, i core.Instance) (*Verification, e
 }
 
 func encodeRecord(objectType byte, payload []byte) []byte {
-	w := newContainerWriter(objectType)
+	w := newContainerWriter(objectType, firstFormat)
 	w.add(payload)
 	w.end()
 	return w.buf

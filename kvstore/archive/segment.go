@@ -36,7 +36,7 @@ func (s *Segment) First() core.Instance { return s.After.Instance + 1 }
 
 // Encode returns the contents of the object SegmentName(timeline, s.First()).
 func (s *Segment) Encode(timeline int) []byte {
-	w := newContainerWriter(typeSegment)
+	w := newContainerWriter(typeSegment, firstFormat)
 	header := binary.LittleEndian.AppendUint32(nil, uint32(timeline))
 	w.add(appendPosition(appendPosition(header, s.After), s.End))
 	var frame []byte

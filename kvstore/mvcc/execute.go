@@ -18,6 +18,9 @@ type Executor struct {
 	// LeaseSeed, if not nil, returns the seed of the IDs that are generated for leases. It must return
 	// the same value on all replicas. The default is 0.
 	LeaseSeed func() uint32
+	// FastHash marks the large values that are written, so that the store hashes them with its faster
+	// function. It changes the stored bytes, so all replicas must set it at the same request.
+	FastHash bool
 
 	state       state
 	firstChange change
@@ -29,7 +32,7 @@ const maxKeptScratch = 64 << 10
 // reset forgets the last request and keeps only its buffers. A Result does not refer to them.
 func (x *Executor) reset() {
 	changes, scratch := x.state.changes, x.state.scratch
-	*x = Executor{LeaseSeed: x.LeaseSeed}
+	*x = Executor{LeaseSeed: x.LeaseSeed, FastHash: x.FastHash}
 	if cap(changes) <= DefaultOperations {
 		clear(changes)
 		x.state.changes = changes[:0]
@@ -46,6 +49,7 @@ func (x *Executor) ExecuteAs(space Space, owner string, encoded []byte) Result {
 	s.spareChange = &x.firstChange
 	s.owner = owner
 	s.leaseSeed = x.LeaseSeed
+	s.fastHash = x.FastHash
 	before := s.counters
 	request, refusal := decode(encoded)
 	s.refuse(cmp.Or(refusal, check(request, MaxOperations)))

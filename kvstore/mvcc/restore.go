@@ -66,6 +66,7 @@ func Restore(space Space, p Part) error {
 		return err
 	}
 	s := openForUpdate(space, 0)
+	s.fastHash = true // a restored cluster begins with the newest protocol version
 	// Skip the serial numbers that the saved key space may have used, so that a new lease cannot
 	// get an ID that a client still holds.
 	s.counters.Grants = max(s.counters.Grants, p.Revision)

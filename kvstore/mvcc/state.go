@@ -26,6 +26,7 @@ type state struct {
 	estimating bool
 
 	leaseSeed func() uint32 // see Executor.LeaseSeed
+	fastHash  bool          // see Executor.FastHash
 	// counters is the request's working copy of the counters. The revision is not incremented until
 	// commit.
 	counters     Counters

@@ -12,7 +12,8 @@ import (
 //	head:   create revision, mod revision, version, lease, length of the value
 //
 // The store keeps the head of a split record next to its key, so reading the head costs no further
-// I/O. A plain record never starts with a zero byte, because a create revision is at least 1.
+// I/O. A plain record never starts with a zero byte, because a create revision is at least 1. From protocol
+// version 8 on, the length of the head also carries fastHashFlag.
 
 // MaxPlainBytes is the size of the largest plain record that is written. The old layout has larger
 // ones (see DESIGN.md).
@@ -20,6 +21,9 @@ const MaxPlainBytes = 1280
 
 // splitMark is the first byte of a split record.
 const splitMark = 0x00
+
+// fastHashFlag lets the store hash a split record with its faster function. It equals tree.FastHashFlag.
+const fastHashFlag = 0x80
 
 // maxHeadBytes is an upper bound on the bytes that precede the value in a record.
 const maxHeadBytes = 64
@@ -37,6 +41,9 @@ func (s *state) encodeVersion(e Entry) []byte {
 	}
 	c.data[0] = splitMark
 	c.data[1] = byte(len(plain) - len(e.Value))
+	if s.fastHash {
+		c.data[1] |= fastHashFlag
+	}
 	return c.data
 }
 
@@ -87,7 +94,8 @@ func (s *state) parseRecord(key string, r Record) version {
 	var valueLen int64
 	c.numbers(&v.CreateRevision, &v.ModRevision, &v.Version, &v.Lease, &valueLen)
 	valueStart := len(r.Bytes) - len(c.data)
-	if c.failed || v.Version <= 0 || valueLen != int64(r.Len-valueStart) || v.split && int(r.Bytes[1]) != valueStart-2 {
+	if c.failed || v.Version <= 0 || valueLen != int64(r.Len-valueStart) ||
+		v.split && int(r.Bytes[1]&^fastHashFlag) != valueStart-2 {
 		s.refuse(ErrInconsistent)
 		return versionOf(Entry{Key: key})
 	}

@@ -80,8 +80,14 @@ func (v *Value) Read() ([]byte, error) {
 // file. It issues the reads in parallel, and returns the error of the first value that is unreadable.
 //
 // The values may share one buffer, so a caller that keeps a few of them for long should copy them.
-func ReadValues(values []Value) error {
-	loadInParallel(values)
+func ReadValues(values []Value) error { return new(ValueReader).Read(values) }
+
+// ValueReader loads values into a buffer that it reuses. The zero value is ready to use.
+type ValueReader struct{ buf []byte }
+
+// Read is like ReadValues, but the values are valid only until the next call.
+func (r *ValueReader) Read(values []Value) error {
+	r.loadInParallel(values)
 	for i := range values {
 		data, err := values[i].Read()
 		if err != nil {
@@ -98,7 +104,7 @@ const maxValueGap = PageSize
 
 // loadInParallel loads the values that consist of one contiguous part of the same file. It leaves a
 // value unchanged if the read fails.
-func loadInParallel(values []Value) {
+func (r *ValueReader) loadInParallel(values []Value) {
 	var f *pageReader
 	var ranges []fileRange
 	for i := range values {
@@ -116,13 +122,13 @@ func loadInParallel(values []Value) {
 	if f == nil {
 		return
 	}
-	f.readRanges(ranges, maxValueGap, nil)
-	for _, r := range ranges {
-		if r.data == nil {
+	r.buf = f.readRanges(ranges, maxValueGap, r.buf)
+	for _, read := range ranges {
+		if read.data == nil {
 			continue
 		}
-		if data, err := values[r.index].extract(r.data); err == nil {
-			values[r.index] = ValueOf(data)
+		if data, err := values[read.index].extract(read.data); err == nil {
+			values[read.index] = ValueOf(data)
 		}
 	}
 }
@@ -160,6 +166,6 @@ func (f *pageReader) leafValues(page []byte) []Value {
 			values[i] = f.lazyValue(&e)
 		}
 	}
-	loadInParallel(values)
+	new(ValueReader).loadInParallel(values)
 	return values
 }

@@ -151,7 +151,7 @@ func (m *merge) writeWindow(found []relocation) error {
 	for i := range found {
 		values[i] = found[i].value
 	}
-	loadInParallel(values)
+	new(ValueReader).loadInParallel(values)
 	m.pagesRead += len(values)
 	slots := make([]slot, len(found))
 	var items []packItem

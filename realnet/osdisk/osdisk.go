@@ -309,11 +309,17 @@ func (f *file) ReadAt(p []byte, off int64) (int, error) {
 	return n, err
 }
 
+// writeBehindBytes is the size from which a write to a cached file is passed to the drive at once. The drive then
+// works while the caller prepares its next write, and the following sync has little left to wait for.
+const writeBehindBytes = 128 << 10
+
 // WriteAt implements disk.File.
 func (f *file) WriteAt(p []byte, off int64) (int, error) {
 	n, err := f.f.WriteAt(p, off)
 	if f.uncached {
 		f.written += n
+	} else if n >= writeBehindBytes {
+		startWriteback(f.f, off, int64(n))
 	}
 	return n, translateError(err)
 }

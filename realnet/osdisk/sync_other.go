@@ -19,3 +19,5 @@ func openElsewhere(*os.File) (bool, error) { return false, errors.ErrUnsupported
 const directFlag = 0
 
 func dropCache(*os.File, int64, int64) {}
+
+func startWriteback(*os.File, int64, int64) {}

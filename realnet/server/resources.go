@@ -60,20 +60,20 @@ func gcPercent(cacheBytes int64) int {
 	return int(min(max(100*garbageBytes/max(cacheBytes, 1), least), 100))
 }
 
-// minMemtables is the default number of memtables between two cluster-wide checkpoints. It equals the
-// divisor of a node with 1 GiB of memory.
-const minMemtables = 3
+// defaultSmallStoreMemtables is the default number of memtables between two cluster-wide checkpoints of a small
+// store. It equals the divisor of a node with 1 GiB of memory.
+const defaultSmallStoreMemtables = 3
 
-// memtablesPerPoint returns the value for kvstore.Options.MemtablesPerPoint. Any sustained load fills
-// the memtables, unlike the queues, so they are small even if memory is plentiful. A configured
+// smallStoreMemtables returns the value for kvstore.Options.SmallStoreMemtables. Any sustained load fills
+// the memtables, unlike the queues, so those of a small store are small even if memory is plentiful. A configured
 // checkpoint interval is divided only if memory is short.
 //
 // Lowering the default interval instead would keep nodes of different releases from comparing digests.
-func (c *Config) memtablesPerPoint() uint64 {
+func (c *Config) smallStoreMemtables() uint64 {
 	if c.CheckpointBytes != 0 || c.CheckpointEntries != 0 {
-		return uint64(c.Limits.MemoryDivisor)
+		return 0
 	}
-	return uint64(max(c.Limits.MemoryDivisor, minMemtables))
+	return defaultSmallStoreMemtables
 }
 
 // A memoryPlan divides the memory of the Go runtime. All sizes are in bytes. Only the page cache is

@@ -59,10 +59,10 @@ func TestMemory_AllPartsFitTheLimit(t *testing.T) {
 	}
 }
 
-func TestMemory_MemtablesGrowOnlyIfTheIntervalIsConfigured(t *testing.T) {
+func TestMemory_MemtablesOfASmallStoreGrowOnlyIfTheIntervalIsConfigured(t *testing.T) {
 	memtables := func(limit, interval int64) int {
 		cfg := fitted(t, limit, Config{Settings: config.Settings{CheckpointBytes: interval}})
-		return int(cfg.memtablesPerPoint())
+		return max(cfg.Limits.MemoryDivisor, int(cfg.smallStoreMemtables()))
 	}
 	require.Equal(t, 3, memtables(16<<30, 0))
 	require.Equal(t, 1, memtables(16<<30, 128<<20))

@@ -172,7 +172,7 @@ func (s *Server) openStore() (*kvstore.Store, error) {
 	}
 	opts := kvstore.Options{Disk: s.storeDisk, Path: s.cfg.StoreFile, Cache: s.cfg.pageCache,
 		Functions: s.cfg.Functions, CheckpointEntries: uint64(s.cfg.CheckpointEntries), CheckpointBytes: uint64(s.cfg.CheckpointBytes),
-		MemtablesPerPoint: s.cfg.memtablesPerPoint()}
+		MemtablesPerPoint: uint64(s.cfg.Limits.MemoryDivisor), SmallStoreMemtables: s.cfg.smallStoreMemtables()}
 	opts.ChangeFeedBytes = cmp.Or(s.cfg.Limits.ChangeFeedBytes,
 		kvstore.DefaultChangeFeedBytes/s.cfg.Limits.MemoryDivisor)
 	opts.OpenDamaged = true

@@ -11,6 +11,7 @@ var thirdParty = []struct{ dir, module, reason string }{
 	{"core/tlog", "github.com/klauspost/compress", "compression of older log segments"},
 	{"kvstore/archive", "github.com/klauspost/compress", "compression of backups"},
 	{"kvstore", "github.com/tidwall/btree", "sorted maps with constant-time copies, used alongside the memtable"},
+	{"kvstore", "github.com/zeebo/xxh3", "the fast hash of the digests"},
 	{"model", "github.com/anishathalye/porcupine", "linearizability checking"},
 	{"realnet", "golang.org/x/sys", "system calls that the standard library lacks"},
 	{"realnet/server/admin", "github.com/prometheus/client_golang", "the Prometheus metrics endpoint"},
