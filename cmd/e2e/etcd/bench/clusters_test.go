@@ -31,10 +31,11 @@ const (
 	plaintext role = "plaintext"   // the working tree without TLS, in the TLS rows
 	leases    role = "lease-reads" // the working tree with the option lease_reads, in the rows of reads
 	echo      role = "echo"        // a server that stores nothing
+	plainCopy role = "copy"        // a copy of a file with a checksum and a sync, in BenchmarkBulk
 )
 
 // baselines lists the roles that the working tree is compared with, in the order of the output.
-var baselines = []role{etcd, base, plaintext, leases, echo}
+var baselines = []role{etcd, base, plaintext, leases, echo, plainCopy}
 
 // cluster is three running servers of either database.
 type cluster struct {

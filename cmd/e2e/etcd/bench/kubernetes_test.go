@@ -21,8 +21,11 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/internal/localcluster"
 )
 
-// sizeEnv is the environment variable that sets the size of the data in BenchmarkKubernetes.
+// sizeEnv is the environment variable that sets the size of the data in BenchmarkKubernetes and BenchmarkBulk.
 const sizeEnv = "ARAKOON_E2E_GB"
+
+// largeQuota is the flag that lets etcd store 8 GiB.
+const largeQuota = "--quota-backend-bytes=8589934592"
 
 // The rates of these rows are keys per second.
 var (
@@ -52,7 +55,7 @@ func BenchmarkKubernetes(b *testing.B) {
 	keys := kubeload.KeysFor(size)
 	length := harness.Duration(15*time.Second, time.Second/2)
 
-	members := etcdcluster.Start(b, etcdcluster.Options{Flags: []string{"--quota-backend-bytes=8589934592"}})
+	members := etcdcluster.Start(b, etcdcluster.Options{Flags: []string{largeQuota}})
 	our, nodes, endpoints := startEtcdPorts(b, ours, localcluster.Options{}, nil)
 	clusters := []*kubeCluster{
 		// etcd writes its changes every 100 ms.
@@ -73,7 +76,7 @@ func BenchmarkKubernetes(b *testing.B) {
 	// Each round loads a part of the keys.
 	run(loadRow, func(ctx context.Context, c *kubeCluster, round int) (int64, load.Window, error) {
 		before := c.pods.Keys()
-		window, err := c.pods.Fill(ctx, c.conns, keys*(round+1)/rounds())
+		window, err := c.pods.Fill(ctx, c.conns, keys*(round+1)/m.rounds)
 		return c.pods.Keys() - before, window, err
 	})
 	// The other rows need the keys even if the first was not selected.
@@ -96,7 +99,8 @@ func BenchmarkKubernetes(b *testing.B) {
 			return 0, load.Window{}, err
 		}
 		node := (slices.Index(c.pids, master) + 1) % len(c.pids)
-		return c.pods.List(ctx, c.conns[node], round*namespaces, (round+1)*namespaces)
+		first := round * namespaces % kubeload.Namespaces
+		return c.pods.List(ctx, c.conns[node], first, first+namespaces)
 	})
 	results.Notes = append(results.Notes, fmt.Sprintf(
 		"The Kubernetes rows use %g GB of values, and count keys per second. A round of updates lasts %v", float64(size)/1e9, length))
@@ -110,7 +114,7 @@ func (m *meter) measureJob(b *testing.B, clusters []*kubeCluster, r row, work jo
 		m.drain(b, c)
 	}
 	samples := map[role][]sample{}
-	for round := range rounds() {
+	for round := range m.rounds {
 		for _, i := range rand.Perm(len(clusters)) {
 			c := clusters[i]
 			s := m.sampleJob(b, c, r, work, round)

@@ -21,9 +21,13 @@
 // BenchmarkMatrix has three rounds of 0.6s, and one more level of names for the condition: Matrix/production
 // selects a condition, Matrix/rtt_2ms/mutex_64 a cell, and Matrix//mutex an operation.
 //
+// BenchmarkBulk has three rounds, and names of the form Bulk/ROUND/STORE/PATH. Bulk//(etcd|ours) omits the
+// earlier build, and Bulk///replace runs only the load and the replacement of a node.
+//
 // Targets are logged, but not enforced. A benchmark fails if a request fails, a response is wrong or
 // stale, or a watcher misses a revision.
 //
+// The flag -rounds sets the number of rounds.
 // The flag -duration sets how long each cluster is measured in a round (default 1s, and 15s for
 // the updates of BenchmarkKubernetes). With -short, each row runs one brief round without waiting for
 // idle clusters, which only shows that it works.
@@ -31,9 +35,9 @@
 // Relative paths in these environment variables are relative to the root of the repository:
 //
 //	ARAKOON_BENCH_BASE     the earlier build: a commit or the path of a binary (default: the previous release)
-//	ARAKOON_BENCH_OUT      a directory for bench.{md,json,svg} and matrix.{md,json,svg} (default: write no files)
-//	ARAKOON_E2E_GB         the size of the data in BenchmarkKubernetes (default: 2)
-//	ARAKOON_E2E_PROFILES   a directory for profiles of the nodes in BenchmarkKubernetes
+//	ARAKOON_BENCH_OUT      a directory for {bench,matrix}.{md,json,svg} and bulk.{md,json} (default: write no files)
+//	ARAKOON_E2E_GB         the size of the data in BenchmarkKubernetes and BenchmarkBulk (default: 2)
+//	ARAKOON_E2E_PROFILES   a directory for profiles of the nodes in those two benchmarks
 //
 // Building the earlier commit needs git and tar. CPU times are read from /proc, and are zero on
 // systems other than Linux.

@@ -78,7 +78,7 @@ func (line matrixRow) cell(clients int) (row, bool) {
 // names like Matrix/rtt_2ms/mutex_64_spread.
 func BenchmarkMatrix(b *testing.B) {
 	// The rounds are fewer and shorter than elsewhere, because there are 88 cells.
-	plan := schedule{rounds: harness.Size(3, 1), duration: harness.Duration(600*time.Millisecond, 200*time.Millisecond)}
+	plan := schedule{rounds: rounds(3), duration: harness.Duration(600*time.Millisecond, 200*time.Millisecond)}
 	var p report
 	for _, cond := range conditions {
 		b.Run(cond.name, func(b *testing.B) { p.measureCells(b, cond, plan) })

@@ -3,8 +3,10 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -27,7 +29,11 @@ const (
 	maxAttempts = 3
 )
 
-func rounds() int { return harness.Size(5, 1) }
+var roundsFlag = flag.Uint("rounds", 0, "number of rounds of each row (default: set by each benchmark)")
+
+// rounds returns the value of -rounds if that flag is set. Otherwise it returns 1 under -short, and
+// full in a normal run.
+func rounds(full int) int { return cmp.Or(int(*roundsFlag), harness.Size(full, 1)) }
 
 // schedule specifies how often and for how long each side of a row is measured.
 type schedule struct {
@@ -36,7 +42,7 @@ type schedule struct {
 }
 
 func defaultSchedule() schedule {
-	return schedule{rounds: rounds(), duration: harness.Duration(time.Second, 200*time.Millisecond)}
+	return schedule{rounds: rounds(5), duration: harness.Duration(time.Second, 200*time.Millisecond)}
 }
 
 // workload is a running load. *load.Run implements it.
@@ -69,6 +75,11 @@ type sample struct {
 	WrittenPerByte float64 `json:"written_per_byte,omitempty"`
 	// Disturbed is set if another cluster was busy during the measurement.
 	Disturbed bool `json:"disturbed,omitempty"`
+
+	// Only BenchmarkBulk sets the length of the operation, and the latencies of the background workload.
+	Seconds float64   `json:"seconds,omitempty"`
+	Writer  latencies `json:"writer,omitzero"`
+	Reader  latencies `json:"reader,omitzero"`
 }
 
 // meter takes the samples of one benchmark, and keeps its clusters from disturbing each other.

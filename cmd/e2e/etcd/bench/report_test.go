@@ -63,6 +63,9 @@ type ratio struct {
 
 func newResult(name, api string, r row, samples map[role][]sample) result {
 	res := result{Name: name, API: api, Samples: samples, Ratios: map[role]ratio{}, row: r}
+	if len(samples[ours]) == 0 {
+		return res
+	}
 	for _, baseline := range baselines {
 		var ratios []float64
 		for round, other := range samples[baseline] {
@@ -80,7 +83,7 @@ func newResult(name, api string, r row, samples map[role][]sample) result {
 	return res
 }
 
-// medians returns the medians of the rates, mean latencies and CPU times of one side.
+// medians returns the medians of the rates, durations, latencies and CPU times of one side.
 func (r result) medians(of role) sample {
 	median := func(field func(sample) float64) float64 {
 		var values []float64
@@ -89,12 +92,21 @@ func (r result) medians(of role) sample {
 		}
 		return harness.Median(values)
 	}
+	medianLatencies := func(client func(sample) latencies) latencies {
+		return latencies{
+			P99Micros: int64(median(func(s sample) float64 { return float64(client(s).P99Micros) })),
+			MaxMicros: int64(median(func(s sample) float64 { return float64(client(s).MaxMicros) })),
+		}
+	}
 	return sample{
 		PerSecond:    median(func(s sample) float64 { return s.PerSecond }),
 		MeanMicros:   median(func(s sample) float64 { return s.MeanMicros }),
 		MasterMicros: median(func(s sample) float64 { return s.MasterMicros }),
 		NodesMicros:  median(func(s sample) float64 { return s.NodesMicros }),
 		ClientMicros: median(func(s sample) float64 { return s.ClientMicros }),
+		Seconds:      median(func(s sample) float64 { return s.Seconds }),
+		Writer:       medianLatencies(func(s sample) latencies { return s.Writer }),
+		Reader:       medianLatencies(func(s sample) latencies { return s.Reader }),
 	}
 }
 
@@ -204,14 +216,7 @@ func (p *report) writeFiles(b *testing.B, name string, plan schedule, chart func
 	p.CPUs = runtime.NumCPU()
 	p.Rounds = plan.rounds
 	p.Seconds = plan.duration.Seconds()
-	p.Names = map[role]string{
-		ours:      "working tree",
-		etcd:      "etcd " + version.Version,
-		base:      baseName(),
-		plaintext: "plaintext",
-		leases:    "lease reads",
-		echo:      "echo server",
-	}
+	p.Names = roleNames()
 	encoded, err := json.MarshalIndent(p, "", " ")
 	require.NoError(b, err)
 	harness.WriteResults(b, map[string]string{
@@ -219,6 +224,19 @@ func (p *report) writeFiles(b *testing.B, name string, plan schedule, chart func
 		name + ".json": string(encoded) + "\n",
 		name + ".svg":  chart(),
 	})
+}
+
+// roleNames returns the display name of each role.
+func roleNames() map[role]string {
+	return map[role]string{
+		ours:      "working tree",
+		etcd:      "etcd " + version.Version,
+		base:      baseName(),
+		plaintext: "plaintext",
+		leases:    "lease reads",
+		echo:      "echo server",
+		plainCopy: "plain copy",
+	}
 }
 
 func (p *report) setting() string {

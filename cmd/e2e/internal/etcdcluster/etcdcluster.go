@@ -119,6 +119,8 @@ type Cluster struct {
 type member struct {
 	endpoint string
 	url      string
+	peerURL  string
+	dataDir  string
 	// tls is nil if the client port uses plaintext.
 	tls     *tls.Config
 	args    []string
@@ -182,6 +184,8 @@ func Launch(ctx context.Context, binary, dir string, opts Options) (*Cluster, er
 			return nil, err
 		}
 		m.args = slices.Concat(m.args, identity, []string{"--listen-peer-urls=" + peerScheme + peerAddress(i)}, peerFlags, opts.Flags)
+		m.peerURL = peerURLs[i]
+		m.dataDir = filepath.Join(dir, name)
 		m.logPath = filepath.Join(dir, name+".log")
 		c.members = append(c.members, m)
 	}
@@ -235,11 +239,11 @@ func (c *Cluster) Endpoints() []string {
 	return endpoints
 }
 
-// PIDs returns the process ID of each member, or 0 for a member that has been killed.
+// PIDs returns the process ID of each member, or 0 for a member that is not running.
 func (c *Cluster) PIDs() []int {
 	pids := make([]int, len(c.members))
 	for i, m := range c.members {
-		if m.process != nil {
+		if m.process != nil && m.process.Running() == nil {
 			pids[i] = m.process.PID()
 		}
 	}
@@ -271,14 +275,58 @@ func (c *Cluster) Stop(i int) error {
 
 // Start restarts member i after Kill or Stop, and waits until it is ready. That requires a quorum.
 func (c *Cluster) Start(ctx context.Context, i int) error {
+	if err := c.Spawn(i); err != nil {
+		return err
+	}
+	return c.members[i].waitReady(ctx)
+}
+
+// Spawn is like Start, but does not wait.
+func (c *Cluster) Spawn(i int) error {
 	m := c.members[i]
 	if m.process != nil {
 		return fmt.Errorf("etcd member %d is already running", i)
 	}
-	if err := m.spawn(c.binary); err != nil {
+	return m.spawn(c.binary)
+}
+
+// Wipe kills member i, which must be a running follower, and deletes its data. It then removes the
+// member from the cluster and adds it again, so that it joins as a new voter when it is started.
+func (c *Cluster) Wipe(ctx context.Context, i int) error {
+	ctx, cancel := context.WithTimeout(ctx, harness.Timeout)
+	defer cancel()
+	m := c.members[i]
+	status, err := m.status(ctx)
+	if err != nil {
 		return err
 	}
-	return m.waitReady(ctx)
+	if err := errors.Join(c.Kill(i), os.RemoveAll(m.dataDir)); err != nil {
+		return err
+	}
+	m.args = append(m.args, "--initial-cluster-state=existing")
+
+	leader, err := c.Leader(ctx)
+	if err != nil {
+		return err
+	}
+	conn, err := c.members[leader].dial()
+	if err != nil {
+		return err
+	}
+	defer func() { _ = conn.Close() }()
+	members := pb.NewClusterClient(conn)
+	// etcd refuses both changes until the other members have been connected for five seconds.
+	err = harness.Poll(ctx, harness.Timeout, func() error {
+		_, err := members.MemberRemove(ctx, &pb.MemberRemoveRequest{ID: status.Header.MemberId})
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return harness.Poll(ctx, harness.Timeout, func() error {
+		_, err := members.MemberAdd(ctx, &pb.MemberAddRequest{PeerURLs: []string{m.peerURL}})
+		return err
+	})
 }
 
 // Close kills all members.
@@ -341,14 +389,18 @@ func (m *member) checkHealth(ctx context.Context) error {
 	return nil
 }
 
-func (m *member) status(ctx context.Context) (*pb.StatusResponse, error) {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
+func (m *member) dial() (*grpc.ClientConn, error) {
 	transport := insecure.NewCredentials()
 	if m.tls != nil {
 		transport = credentials.NewTLS(m.tls)
 	}
-	conn, err := grpc.NewClient("passthrough:///"+m.endpoint, grpc.WithTransportCredentials(transport))
+	return grpc.NewClient("passthrough:///"+m.endpoint, grpc.WithTransportCredentials(transport))
+}
+
+func (m *member) status(ctx context.Context) (*pb.StatusResponse, error) {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	conn, err := m.dial()
 	if err != nil {
 		return nil, err
 	}

@@ -99,10 +99,25 @@ func (d *Data) deleteMarked(ctx context.Context, kv pb.KVClient, first, end int)
 // DeleteAll deletes all keys with a single request, and verifies that none is left. The Data must
 // not be used afterwards.
 func (d *Data) DeleteAll(ctx context.Context, kv pb.KVClient) error {
+	return d.deleteNamespaces(ctx, kv, Namespaces)
+}
+
+// DeleteFirst is like DeleteAll, but deletes only as many of the first namespaces as are needed to
+// reach the given number of keys. It returns the number of keys in them.
+func (d *Data) DeleteFirst(ctx context.Context, kv pb.KVClient, keys int64) (deleted int64, err error) {
+	namespaces := 0
+	for ; deleted < keys && namespaces < Namespaces; namespaces++ {
+		deleted += d.counts[namespaces]
+	}
+	return deleted, d.deleteNamespaces(ctx, kv, namespaces)
+}
+
+func (d *Data) deleteNamespaces(ctx context.Context, kv pb.KVClient, namespaces int) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
+	keys := d.countBetween(0, namespaces)
 	first := d.namespaceStart(0)
-	end := d.namespaceStart(Namespaces)
+	end := d.namespaceStart(namespaces)
 	deletion, err := kv.DeleteRange(ctx, &pb.DeleteRangeRequest{Key: first, RangeEnd: end})
 	if err != nil {
 		return err
@@ -111,8 +126,8 @@ func (d *Data) DeleteAll(ctx context.Context, kv pb.KVClient) error {
 	if err != nil {
 		return err
 	}
-	if deletion.Deleted != d.Keys() || rest.Count != 0 || len(rest.Kvs) != 0 {
-		return wrong("the deletion of a prefix with %d keys reported %d keys and left %d", d.Keys(), deletion.Deleted, rest.Count)
+	if deletion.Deleted != keys || rest.Count != 0 || len(rest.Kvs) != 0 {
+		return wrong("the deletion of a prefix with %d keys reported %d keys and left %d", keys, deletion.Deleted, rest.Count)
 	}
 	return nil
 }
