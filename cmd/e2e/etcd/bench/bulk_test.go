@@ -218,7 +218,7 @@ func (c *bulkCluster) replace(b *testing.B) sample {
 	node := (c.leader(b) + 1) % len(c.conns)
 	require.NoError(b, c.Wipe(ctx, node))
 	others := slices.Delete(slices.Clone(c.conns), node, node+1)
-	return c.withBackground(b, others, func() sample {
+	s := c.withBackground(b, others, func() sample {
 		return c.timed(func() int64 {
 			require.NoError(b, c.Spawn(node))
 			var fatal error
@@ -241,6 +241,8 @@ func (c *bulkCluster) replace(b *testing.B) sample {
 			return c.pods.Keys()
 		})
 	})
+	c.logCatchUp(b, node)
+	return s
 }
 
 // deleteRange deletes many keys with one request. The background workload continues until all nodes

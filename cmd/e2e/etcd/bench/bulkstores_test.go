@@ -3,6 +3,7 @@
 package bench
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"os"
@@ -32,6 +33,8 @@ type bulkStore interface {
 
 	// checkVote returns an error if a node does not vote, even though it may serve reads.
 	checkVote(ctx context.Context, node int) error
+	// logCatchUp logs how a replaced node has received its data.
+	logCatchUp(b *testing.B, node int)
 	// backupCommand returns the command that writes a backup in the store's own format, or nil if
 	// the store has only the snapshots of etcdctl.
 	backupCommand(file string) []string
@@ -69,6 +72,16 @@ type bulkEtcd struct{ *etcdcluster.Cluster }
 
 // A member that is not added as a learner votes from its start.
 func (bulkEtcd) checkVote(context.Context, int) error { return nil }
+
+// A new member serves clients only after it has published its addresses. If that request is lost, the
+// member repeats it after 7 s, so the measured time can include a wait.
+func (e bulkEtcd) logCatchUp(b *testing.B, node int) {
+	log, err := os.ReadFile(e.LogPath(node))
+	require.NoError(b, err)
+	log = log[bytes.LastIndex(log, []byte("starting an etcd server"))+1:]
+	b.Logf("snapshots installed: %d; timeouts of 7 s before the member was published: %d",
+		bytes.Count(log, []byte(`"applied snapshot"`)), bytes.Count(log, []byte("failed to publish local member")))
+}
 
 func (bulkEtcd) backupCommand(string) []string { return nil }
 
@@ -121,6 +134,12 @@ func (a bulkArakoon) checkVote(ctx context.Context, node int) error {
 		return fmt.Errorf("%s has applied %d instances: %s", page.Name, page.Applied, page.Vote)
 	}
 	return err
+}
+
+func (a bulkArakoon) logCatchUp(b *testing.B, node int) {
+	page, err := a.nodes.Brief(b.Context(), a.nodes.Names()[node])
+	require.NoError(b, err)
+	b.Logf("snapshots installed: %d", page.Snapshots.Installed)
 }
 
 func (a bulkArakoon) backupCommand(file string) []string {

@@ -250,6 +250,9 @@ func (c *Cluster) PIDs() []int {
 	return pids
 }
 
+// LogPath returns the file that receives the output of member i.
+func (c *Cluster) LogPath(i int) string { return c.members[i].logPath }
+
 // Kill kills member i with SIGKILL and waits for it to exit. It does nothing if the member is not
 // running.
 func (c *Cluster) Kill(i int) error {
