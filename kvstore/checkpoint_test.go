@@ -159,6 +159,26 @@ func TestMemtablesPerPoint_ABusyStoreMissesOnlyProposedFreezePoints(t *testing.T
 	}
 }
 
+func TestMemtablesPerPoint_GrowWithTheStoreAsFarAsMemoryAllows(t *testing.T) {
+	const interval = 64 << 10
+	const valueBytes = 4000
+	for _, least := range []uint64{1, 2} {
+		s := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: interval, CheckpointBytes: interval,
+			MemtablesPerPoint: least, SmallStoreMemtables: 4})
+		// largestMemtable writes until the store file has the given size.
+		largestMemtable := func(fileBytes int64) (most uint64) {
+			for s.FileBytes() < fileBytes {
+				applyValue(s, updatesValue(command.Set{Key: fmt.Sprint(s.applied), Value: make([]byte, valueBytes)}))
+				most = max(most, s.Stats().MutableBytes)
+				settle(s)
+			}
+			return most
+		}
+		require.Less(t, largestMemtable(4*interval), uint64(interval/4+valueBytes))
+		require.InDelta(t, interval/least, largestMemtable((minMemtableShare+4)*interval), 2*valueBytes)
+	}
+}
+
 // appendContentDigests appends the instances of the store's new content digests.
 func appendContentDigests(instances []core.Instance, s *Store) []core.Instance {
 	for _, d := range s.Digests() {

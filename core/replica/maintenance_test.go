@@ -653,3 +653,29 @@ func TestCollapse_DoesNotShortenTheHoldForAPeerAfterItsEnd(t *testing.T) {
 	b.pass(time.Second)
 	require.EqualValues(t, 1, b.status(m).Log.Base)
 }
+
+func TestMaintenance_CompressionPausesUnlessSpaceIsShort(t *testing.T) {
+	const jobTime = 20 * time.Millisecond
+	for short, pause := range map[bool]time.Duration{false: compressionPauseFactor * jobTime, true: 0} {
+		b := newBench(t, 1, func(b *bench) {
+			b.freeze = 10
+			b.configure = func(_ int, c *Config) {
+				c.TLogMaxEntries = 5
+				c.Compress = true
+				c.Retention = tlog.DefaultRetention
+			}
+		})
+		b.elect()
+		b.write(0, 0, 40)
+		r := b.nodes[0]
+		var job *tlog.MaintenanceJob
+		for job == nil || job.Kind() != tlog.MaintenanceCompress {
+			job = r.log.NextMaintenance(r.maintenance.logNeededFrom(b.now), r.cfg.Retention)
+			require.NotNil(t, job)
+			job.Run()
+			r.space.short = short
+			r.maintenance.finish(b.now, job, jobTime)
+		}
+		require.Equal(t, b.now.Add(pause), r.maintenance.dueAt)
+	}
+}

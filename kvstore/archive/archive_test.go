@@ -348,3 +348,41 @@ func TestRanges_DoNotBridgeTheGapAfterALateFirstSegment(t *testing.T) {
 	require.EqualValues(t, 2, c.Ranges()[0].To.Instance)
 	require.EqualValues(t, 11, c.Ranges()[1].From.Instance)
 }
+
+// A frame that is exchanged for another one has valid checksums of its own, so only the hash can reveal it.
+func TestContainer_EachFormatDetectsAnExchangedFrame(t *testing.T) {
+	for _, format := range []byte{firstFormat, fastFormat} {
+		w := newContainerWriter(typeBackup, format)
+		w.add([]byte("one"))
+		w.add([]byte("two"))
+		w.end()
+		readAll := func(data []byte) error {
+			r, err := newContainerReader("object", bytes.NewReader(data), typeBackup)
+			for err == nil {
+				_, err = r.next(nil)
+			}
+			return err
+		}
+		data := w.drain()
+		require.Equal(t, io.EOF, readAll(data))
+		const frameBytes = frameHeaderBytes + len("one")
+		copy(data[preambleBytes:], data[preambleBytes+frameBytes:][:frameBytes])
+		require.ErrorContains(t, readAll(data), "do not match its checksum")
+	}
+}
+
+// Release 0.3.0 must be able to restore the backups of a cluster that it can still run.
+func TestBackup_HasTheFastFormatFromVersion8On(t *testing.T) {
+	for version, format := range map[byte]byte{7: firstFormat, 8: fastFormat} {
+		s := newSample(t)
+		s.apply(2)
+		_, err := core.ApplyValue(s.store, 3, core.VersionValue(version), false)
+		require.NoError(t, err)
+		s.apply(1)
+		s.startTimeline()
+		s.backup()
+		require.Equal(t, format, s.bucket[BackupName(1, 4)][preambleBytes-1])
+		_, err = s.restore(s.bucket, Target{})
+		require.NoError(t, err)
+	}
+}

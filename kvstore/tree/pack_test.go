@@ -200,16 +200,19 @@ func TestHead_OfASplitValueNeedsNoRead(t *testing.T) {
 }
 
 func TestSecondEntryDigest_OfASplitValueCoversKeyAndValue(t *testing.T) {
-	value := append([]byte{0, 0}, strings.Repeat("v", MaxInlineValue)...)
-	changed := append(slices.Clone(value[:len(value)-1]), 'w')
 	digests := map[Digest]bool{}
-	for _, key := range []string{"a", "b"} {
-		for _, v := range [][]byte{value, changed} {
-			digest, _ := SecondEntryDigest(nil, key, v)
-			digests[digest] = true
+	for _, flag := range []byte{0, FastHashFlag} {
+		value := append([]byte{0, flag}, strings.Repeat("v", MaxInlineValue)...)
+		require.True(t, isSplit(value))
+		changed := append(slices.Clone(value[:len(value)-1]), 'w')
+		for _, key := range []string{"a", "b"} {
+			for _, v := range [][]byte{value, changed} {
+				digest, _ := SecondEntryDigest(nil, key, v)
+				digests[digest] = true
+			}
 		}
 	}
-	require.Len(t, digests, 4)
+	require.Len(t, digests, 8)
 }
 
 // Each operation waits for the disk only a few times, although it reads hundreds of scattered pages.

@@ -172,11 +172,13 @@ func (b *backupStream) Close() error {
 
 func (s *Server) encodeFullBackup(b *backupStream, stale bool) error {
 	origin := archive.Origin{Genesis: b.checkpoint.Genesis, Node: s.cfg.Name, Taken: core.WallTimeOf(time.Now()), Stale: stale, Bytes: b.checkpoint.Bytes}
-	encoder, err := archive.NewEncoder(b.checkpoint, origin)
+	checkpoint := &readAheadExport{RevocableExport: b.checkpoint}
+	encoder, err := archive.NewEncoder(checkpoint, origin)
 	if err != nil {
 		return err
 	}
 	b.encodeWith(func(w io.Writer) error {
+		defer checkpoint.stop()
 		for {
 			piece, err := encoder.Next()
 			if err == io.EOF {

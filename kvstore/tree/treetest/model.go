@@ -169,7 +169,7 @@ func (p *profile) bytes(rng *rand.Rand) []byte {
 	}
 	if n > 2 && rng.IntN(2) == 0 { // a split value, if it is long enough
 		b[0] = 0
-		b[1] = byte(rng.IntN(tree.MaxHead + 2))
+		b[1] = byte(rng.IntN(tree.MaxHead+2)) | byte(seed)&tree.FastHashFlag
 	}
 	return b
 }
