@@ -45,7 +45,7 @@ type oldStore struct {
 }
 
 // TestStoreOfPreviousReleaseIsUpgraded checks that no value and no history changes while a store of the
-// previous release is opened, updated by the working tree, copied to another node and compacted.
+// previous release is opened, updated by the working tree, copied to nodes of both releases and compacted.
 func TestStoreOfPreviousReleaseIsUpgraded(t *testing.T) {
 	keys := harness.Size(10_000, 1000)
 	current := harness.Binary(t)
@@ -86,6 +86,11 @@ func TestStoreOfPreviousReleaseIsUpgraded(t *testing.T) {
 		s.StartNodes(node)
 		s.WaitHealthy()
 		s.change(t)
+		// The only node of one release gets a snapshot from the two nodes of the other release.
+		if i < 2 {
+			s.replace(t, nodes[2*i])
+			s.change(t)
+		}
 	}
 	for _, node := range nodes {
 		s.WaitForStatus(node, "to reach the current protocol version", func(p admin.StatusPage) bool { return p.Version == core.Version })
@@ -98,12 +103,7 @@ func TestStoreOfPreviousReleaseIsUpgraded(t *testing.T) {
 	s.checkFiles(t)
 	s.verify(t, "after further updates")
 
-	wiped := healthyFollower(t, s.Cluster)
-	wipe(t, s.Cluster, wiped)
-	s.StartNodes(wiped)
-	s.WaitForStatus(wiped, "to install a snapshot", func(p admin.StatusPage) bool { return p.Snapshots.Installed > 0 })
-	s.WaitHealthy()
-	s.verify(t, "after a snapshot")
+	s.replace(t, healthyFollower(t, s.Cluster))
 
 	require.NoError(t, s.pods.Compact(t.Context(), s.conns[0]))
 	clear(s.past)
@@ -111,6 +111,18 @@ func TestStoreOfPreviousReleaseIsUpgraded(t *testing.T) {
 	s.change(t)
 	s.checkFiles(t)
 	s.verify(t, "after a compaction")
+}
+
+// replace deletes the files of a node, and waits until it has installed a snapshot and votes again.
+func (s *oldStore) replace(t *testing.T, node string) {
+	t.Helper()
+	wipe(t, s.Cluster, node)
+	s.StartNodes(node)
+	s.WaitForStatus(node, "to install a snapshot and vote", func(p admin.StatusPage) bool {
+		return p.Snapshots.Installed > 0 && p.Vote == "votes"
+	})
+	s.WaitHealthy()
+	s.verify(t, "after the replacement of "+node)
 }
 
 func (s *oldStore) fill(t *testing.T, keys int) {
