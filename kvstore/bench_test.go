@@ -2,8 +2,10 @@ package kvstore
 
 import (
 	"fmt"
+	"runtime"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
@@ -114,4 +116,68 @@ func BenchmarkRange(b *testing.B) {
 			b.Fatal(len(a.Entries))
 		}
 	}
+}
+
+// BenchmarkMVCCDeleteRange deletes 100,000 keys like those of Kubernetes with one request. It reports the time for which
+// that blocks other updates, and the time of the next checkpoint.
+func BenchmarkMVCCDeleteRange(b *testing.B) {
+	for _, c := range []deletedKeys{
+		{name: "large", valueBytes: 3000, checkpointed: true},
+		{name: "small", valueBytes: 100, checkpointed: true},
+		{name: "memtable", valueBytes: 100},
+		{name: "leases", valueBytes: 100, checkpointed: true, leases: 100},
+	} {
+		b.Run(c.name, func(b *testing.B) {
+			var applying, checkpointing time.Duration
+			for range b.N {
+				b.StopTimer()
+				s := c.fill()
+				runtime.GC()
+				b.StartTimer()
+				start := time.Now()
+				applyValue(s, updatesValue(envelope(mvcc.DeleteRange{Span: mvcc.Span{Key: "/registry/", End: "/registry0"}})))
+				applying += time.Since(start)
+				start = time.Now()
+				s.Freeze()
+				settle(s)
+				checkpointing += time.Since(start)
+			}
+			b.ReportMetric(applying.Seconds()*1000/float64(b.N), "apply-ms")
+			b.ReportMetric(checkpointing.Seconds()*1000/float64(b.N), "checkpoint-ms")
+		})
+	}
+}
+
+// deletedKeys is a case of BenchmarkMVCCDeleteRange.
+type deletedKeys struct {
+	name         string
+	valueBytes   int
+	checkpointed bool
+	leases       int64
+}
+
+func (c deletedKeys) fill() *Store {
+	const keys, batch = 100_000, 100
+	s := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 1 << 40, CheckpointBytes: 1 << 40, Cache: tree.NewCache(64 << 20)})
+	applyValue(s, updatesValue(command.EnableFeature{Name: command.FeatureRevisions}))
+	for id := range c.leases {
+		applyValue(s, updatesValue(envelope(mvcc.Grant{ID: id + 1, TTL: 60})))
+	}
+	for from := 0; from < keys; from += batch {
+		updates := make([]command.Update, batch)
+		for i := range updates {
+			n := (from + i) * 7919 % keys
+			put := mvcc.Put{Key: fmt.Sprintf("/registry/pods/namespace-%03d/web-7c9f8b6d4-%06d", n%200, n), Value: make([]byte, c.valueBytes)}
+			if c.leases > 0 {
+				put.Lease = int64(i)%c.leases + 1
+			}
+			updates[i] = envelope(put)
+		}
+		applyValue(s, updatesValue(updates...))
+	}
+	if c.checkpointed {
+		s.Freeze()
+		settle(s)
+	}
+	return s
 }

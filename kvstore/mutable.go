@@ -180,25 +180,26 @@ func (m *mutableMemtable) copyValue(value []byte) entry {
 
 // remove deletes key and reports whether it existed. If it did not exist, nothing is written.
 func (m *mutableMemtable) remove(key string) (visible bool) {
-	before, here := m.entries.Get(key)
-	below := before.shadows()
-	if !here || before.unresolved() {
-		below = m.hasBelow(key)
+	visible = m.has(key)
+	if visible {
+		m.removeKnown(key)
 	}
-	visible = here && !before.deleted() || !here && below
-	if !visible {
-		return false
-	}
+	return visible
+}
+
+// removeKnown deletes key, which must exist. If the memtable has no entry for key, the key must therefore
+// be in the older state, and is not looked up there.
+func (m *mutableMemtable) removeKnown(key string) {
 	m.published = nil
 	m.countWrite(len(key))
 	m.recordChange(watch.Delete, key, nil)
-	if below {
-		m.replace(m.slot(key), tombstone)
+	slot := m.slot(key)
+	if before := *slot; before == 0 || before.shadows() || before.unresolved() && m.hasBelow(key) {
+		m.replace(slot, tombstone)
 	} else {
 		m.entries.Remove(key, 1)
 		m.adjustCounts(before, -1)
 	}
-	return true
 }
 
 // clearPrefix deletes all keys with the given prefix and returns how many were deleted.

@@ -342,7 +342,14 @@ func (s *mvccSpace) Copy(key string, from mvcc.Source) {
 
 // Delete implements mvcc.Space.
 func (s *mvccSpace) Delete(key string) {
-	s.mutable.remove(key)
+	if s.mutable.has(key) {
+		s.DeleteKnown(key)
+	}
+}
+
+// DeleteKnown implements mvcc.Space.
+func (s *mvccSpace) DeleteKnown(key string) {
+	s.mutable.removeKnown(key)
 	s.notifyLessor(key, nil)
 }
 

@@ -6,11 +6,14 @@ import (
 )
 
 // commit writes the buffered changes to space. It performs no reads, so it cannot fail partway.
+//
+// It writes one type of record for all changes before the next type. The changes of a range deletion are
+// sorted, so each record then lands next to the previous one, which is much faster in an ordered map.
 func (s *state) commit(space Space, before Counters) {
 	s.counters.Revision = s.revision()
-	for index, c := range s.changes {
-		s.writeHistory(space, c, index) // first, because it may refer to the current version
-		s.writeCurrent(space, c)
+	if len(s.changes) > 0 {
+		s.writeHistory(space) // first, because it may refer to the current versions
+		s.writeCurrent(space)
 	}
 	for _, key := range s.staleAttachments {
 		space.Delete(key)
@@ -35,45 +38,63 @@ func (s *state) writeLeases(space Space) {
 	s.writeOwners(space)
 }
 
-func (s *state) writeCurrent(space Space, c *change) {
-	key := c.new.Key
-	s.counters.Keys += c.addedKeys()
-	if c.new.exists() {
-		space.SetKnown(currentPrefix+key, s.encodeVersion(c.new), c.old.exists())
-	} else {
-		space.Delete(currentPrefix + key)
+// writeCurrent stores the new versions of the changed keys, and updates the index of keys by lease.
+func (s *state) writeCurrent(space Space) {
+	for _, c := range s.changes {
+		s.counters.Keys += c.addedKeys()
+		if c.new.exists() {
+			space.SetKnown(currentPrefix+c.new.Key, s.encodeVersion(c.new), c.old.exists())
+		} else {
+			space.DeleteKnown(currentPrefix + c.new.Key)
+		}
 	}
-	if c.old.Lease != c.new.Lease && c.old.Lease != 0 {
-		space.Delete(attachedTo(c.old.Lease) + key)
-	}
-	if c.old.Lease != c.new.Lease && c.new.Lease != 0 {
-		space.Set(attachedTo(c.new.Lease)+key, []byte{})
+	for _, c := range s.changes {
+		if c.old.Lease != c.new.Lease && c.old.Lease != 0 {
+			space.DeleteKnown(attachedTo(c.old.Lease) + c.new.Key)
+		}
+		if c.old.Lease != c.new.Lease && c.new.Lease != 0 {
+			space.Set(attachedTo(c.new.Lease)+c.new.Key, []byte{})
+		}
 	}
 }
 
-// writeHistory stores the event for a change, together with the previous version of the key. Both
+// writeHistory stores the event for each change, together with the previous version of the key. Both
 // go into the same history segment, so that compaction deletes them together.
-func (s *state) writeHistory(space Space, c *change, index int) {
+func (s *state) writeHistory(space Space) {
 	n := &s.counters
-	key := c.new.Key
 	if n.indexedFrom == 0 {
 		n.indexedFrom = n.Revision
 	}
-	kind := byte(eventPut)
-	versionBytes := s.writeOldVersion(space, c)
-	switch {
-	case !c.new.exists():
-		kind = eventDelete
-		versionBytes += insert(space, deletedPrefix(n.runFirst)+escape(key)+number(n.Revision), []byte{})
-	case !c.old.exists():
-		kind = eventCreate
-		versionBytes += insert(space, createdPrefix(n.runFirst)+escape(key)+number(n.Revision), []byte{})
+	var versionBytes, eventBytes int64
+	for _, c := range s.changes {
+		versionBytes += s.writeOldVersion(space, c)
 	}
-	event := append(append(s.buffer(1+len(key)), kind), key...)
-	eventBytes := insert(space, eventKey(n.runFirst, n.Revision, index), event)
+	for index, c := range s.changes {
+		event := append(append(s.buffer(1+len(c.new.Key)), c.eventKind()), c.new.Key...)
+		eventBytes += insert(space, eventKey(n.runFirst, n.Revision, index), event)
+	}
+	for _, c := range s.changes {
+		switch c.eventKind() {
+		case eventDelete:
+			versionBytes += insert(space, versionKey(n.runFirst, deletedTag, c.new.Key, n.Revision), []byte{})
+		case eventCreate:
+			versionBytes += insert(space, versionKey(n.runFirst, createdTag, c.new.Key, n.Revision), []byte{})
+		}
+	}
 	n.runBytes += versionBytes + eventBytes
 	n.HistoryBytes += versionBytes + eventBytes
 	n.runVersionBytes += versionBytes
+}
+
+func (c *change) eventKind() byte {
+	switch {
+	case !c.new.exists():
+		return eventDelete
+	case !c.old.exists():
+		return eventCreate
+	default:
+		return eventPut
+	}
 }
 
 // writeOldVersion stores the version that c supersedes, if there is one, and returns its size.

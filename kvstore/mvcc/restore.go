@@ -95,9 +95,7 @@ func (s *state) restoreEntry(e Entry) {
 // commitPart writes the contents of p without generating events. It skips at least one revision and
 // compacts the key space.
 func (s *state) commitPart(space Space, p Part) {
-	for _, c := range s.changes {
-		s.writeCurrent(space, c)
-	}
+	s.writeCurrent(space)
 	s.writeLeases(space)
 	n := &s.counters
 	n.Revision = max(p.Revision, n.Revision+2)

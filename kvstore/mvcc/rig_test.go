@@ -95,6 +95,13 @@ func (m *memory) SetKnown(key string, value []byte, exists bool) {
 	m.Set(key, value)
 }
 
+func (m *memory) DeleteKnown(key string) {
+	if _, found := m.entries.Get(key); !found {
+		panic(fmt.Sprintf("key %q does not exist, but the caller claims that it does", key))
+	}
+	m.Delete(key)
+}
+
 func (m *memory) Copy(key string, from Source) {
 	value, _ := m.entries.Get(from.Key)
 	if len(value) != from.Len || (value[0] == 0) != from.Split {

@@ -79,5 +79,7 @@ type Space interface {
 	// the value. The caller overwrites or deletes from.Key afterwards.
 	Copy(key string, from Source)
 	Delete(key string)
+	// DeleteKnown is like Delete for a caller that knows that key exists, which saves a lookup.
+	DeleteKnown(key string)
 	DeletePrefix(prefix string)
 }

@@ -1,5 +1,7 @@
 package memtree
 
+import "strings"
+
 // Map is a sorted map from strings to 64-bit words. The zero Map is empty and ready to use. Concurrent
 // reads are safe as long as no goroutine modifies or clones the Map. A Map that is copied by assignment
 // shares its nodes with the original, so use Clone to obtain an independent copy.
@@ -8,12 +10,19 @@ package memtree
 type Map struct {
 	root  *node  // nil if the map is empty
 	owner *owner // copy-on-write token, or nil if there has been no write since the last Clone
+
+	// path holds the nodes from the root to the leaf of the previous Slot, all of which m owns. It lets a run
+	// of nearby keys skip the search of the inner nodes. Remove and Clone empty it.
+	path []*node
+	// pathEnd is the exclusive upper bound of the keys that belong in that leaf, or nil if there is none.
+	pathEnd *string
 }
 
 // Clone returns an independent copy of m in constant time.
 func (m *Map) Clone() Map {
 	m.owner = nil
-	return *m
+	m.path = m.path[:0]
+	return Map{root: m.root}
 }
 
 // Len returns the number of entries.
@@ -66,13 +75,53 @@ func (m *Map) Set(key string, value uint64) {
 // m. If the key does not exist, it is added with the zero value. In that case the Map calls keep to
 // obtain the copy of key that it stores, which lets the caller control the allocation.
 func (m *Map) Slot(key string, keep func(string) string) *uint64 {
+	if !m.pathLeadsTo(key) {
+		m.descend(key)
+	}
+	value, added := m.path[len(m.path)-1].slot(key, keep)
+	for _, n := range m.path {
+		n.forgetSum()
+		if added {
+			n.size++
+		}
+	}
+	return value
+}
+
+// pathLeadsTo reports whether key belongs in the leaf at the end of m.path, and fits there. The test of the
+// prefix rejects most other keys without a cache miss.
+func (m *Map) pathLeadsTo(key string) bool {
+	if len(m.path) == 0 {
+		return false
+	}
+	leaf := m.path[len(m.path)-1]
+	return !leaf.full() && strings.HasPrefix(key, leaf.keys.prefix) && key >= leaf.keys.whole[0] &&
+		(m.pathEnd == nil || key < *m.pathEnd)
+}
+
+// descend makes m.path lead to the leaf for key. It splits full nodes on the way down, so that a split never
+// has to propagate upwards.
+func (m *Map) descend(key string) {
 	m.ownRoot()
 	if m.root.full() {
 		m.root = newInner(m.owner, &keys{owner: m.owner}, []*node{m.root}, m.root.size)
 		m.root.splitChild(0)
 	}
-	value, _ := m.root.slot(key, keep)
-	return value
+	n := m.root
+	m.path = append(m.path[:0], n)
+	m.pathEnd = nil
+	for !n.leaf() {
+		i := n.childFor(key)
+		if n.ownChild(i).full() {
+			n.splitChild(i)
+			i = n.childFor(key)
+		}
+		if i < n.keys.count {
+			m.pathEnd = &n.keys.whole[i]
+		}
+		n = n.children[i]
+		m.path = append(m.path, n)
+	}
 }
 
 // Remove removes up to count consecutive entries, starting at the first key that is greater than or
@@ -82,6 +131,7 @@ func (m *Map) Remove(from string, count int) {
 		return
 	}
 	m.ownRoot()
+	m.path = m.path[:0]
 	m.root.remove(from, count)
 	for len(m.root.children) == 1 {
 		m.root = m.root.children[0]

@@ -94,32 +94,13 @@ func (n *node) ownKeys() *keys {
 	return n.keys
 }
 
-// slot implements Map.Slot for the subtree of n, which must not be full. It splits full nodes on
-// the way down, so that a split never has to propagate upwards.
+// slot implements Map.Slot for a leaf that is not full. The caller updates the sizes and sums.
 func (n *node) slot(key string, keep func(string) string) (value *uint64, added bool) {
-	n.forgetSum()
-	if n.leaf() {
-		return n.slotInLeaf(key, keep)
-	}
-	i := n.childFor(key)
-	if n.ownChild(i).full() {
-		n.splitChild(i)
-		i = n.childFor(key)
-	}
-	value, added = n.children[i].slot(key, keep)
-	if added {
-		n.size++
-	}
-	return value, added
-}
-
-func (n *node) slotInLeaf(key string, keep func(string) string) (value *uint64, added bool) {
 	i, found := n.keys.search(key)
 	if !found {
 		var zero uint64
 		n.ownKeys().insert(i, keep(key))
 		n.values = slices.Insert(n.values, i, zero)
-		n.size++
 	}
 	return &n.values[i], !found
 }

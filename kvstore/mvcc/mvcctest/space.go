@@ -47,6 +47,9 @@ func (s *Space) Copy(key string, from mvcc.Source) {
 // Delete implements mvcc.Space.
 func (s *Space) Delete(key string) { s.Map.Delete(key) }
 
+// DeleteKnown implements mvcc.Space.
+func (s *Space) DeleteKnown(key string) { s.Delete(key) }
+
 // DeletePrefix implements mvcc.Space.
 func (s *Space) DeletePrefix(prefix string) {
 	for _, key := range s.Keys() {
