@@ -170,6 +170,23 @@ func TestMVCC_DeletesMoreThanItCanHoldInMemory(t *testing.T) {
 	require.Greater(t, s.Need(), int64(keys*mvcc.MaxValueBytes), "the checkpoint copies large plain records")
 }
 
+func TestMVCC_ARangeDeletionDoesNotLookUpEachKey(t *testing.T) {
+	const keys = 1000
+	cache := tree.NewCache(1 << 20)
+	s := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 1 << 30, CheckpointBytes: 1 << 40, Cache: cache})
+	applyValue(s, updatesValue(enableRevisions))
+	revise(t, s, mvcc.Grant{ID: 1, TTL: 60})
+	for i := range keys {
+		revise(t, s, mvcc.Put{Key: podKey(i), Lease: 1})
+	}
+	s.Freeze()
+	settle(s)
+	before := cache.Stats()
+	require.EqualValues(t, keys, revise(t, s, mvcc.DeleteRange{Span: allPods}).Count)
+	after := cache.Stats()
+	require.Less(t, after.Hits+after.Misses-before.Hits-before.Misses, uint64(keys/10), "pages visited")
+}
+
 func TestReadAhead_LeavesNoReadsToApply(t *testing.T) {
 	for _, oldLayout := range []bool{false, true} {
 		s, d := coldPods(t, oldLayout)

@@ -151,6 +151,20 @@ func TestMap_AndItsClonesAgreeWithSortedLists(t *testing.T) {
 	})
 }
 
+// A write next to the previous one reuses its path, unless a clone shares that path or a removal has changed it.
+func TestSlot_DoesNotReuseAnOutdatedPath(t *testing.T) {
+	var m Map
+	m.Set("a", 1)
+	clone := m.Clone()
+	m.Set("a", 2)
+	value, _ := clone.Get("a")
+	require.EqualValues(t, 1, value)
+	m.Remove("a", 1)
+	m.Set("a", 3)
+	value, _ = m.Get("a")
+	require.EqualValues(t, 3, value)
+}
+
 // Keys that come in order leave each node half full, which is the worst case.
 func TestMap_MemoryPerKeyIsBounded(t *testing.T) {
 	keys := make([]string, 30_000)
