@@ -16,6 +16,7 @@ type Map struct {
 	path []*node
 	// pathEnd is the exclusive upper bound of the keys that belong in that leaf, or nil if there is none.
 	pathEnd *string
+	run     int // number of consecutive calls of Slot that have reused the path
 }
 
 // Clone returns an independent copy of m in constant time.
@@ -75,8 +76,11 @@ func (m *Map) Set(key string, value uint64) {
 // m. If the key does not exist, it is added with the zero value. In that case the Map calls keep to
 // obtain the copy of key that it stores, which lets the caller control the allocation.
 func (m *Map) Slot(key string, keep func(string) string) *uint64 {
-	if !m.pathLeadsTo(key) {
+	if m.pathLeadsTo(key) {
+		m.run++
+	} else {
 		m.descend(key)
+		m.run = 0
 	}
 	value, added := m.path[len(m.path)-1].slot(key, keep)
 	for _, n := range m.path {
@@ -88,15 +92,15 @@ func (m *Map) Slot(key string, keep func(string) string) *uint64 {
 	return value
 }
 
-// pathLeadsTo reports whether key belongs in the leaf at the end of m.path, and fits there. The test of the
-// prefix rejects most other keys without a cache miss.
+// pathLeadsTo reports whether key belongs in the leaf at the end of m.path, and fits there. Outside a run,
+// the test of the prefix rejects most other keys without a cache miss.
 func (m *Map) pathLeadsTo(key string) bool {
 	if len(m.path) == 0 {
 		return false
 	}
 	leaf := m.path[len(m.path)-1]
-	return !leaf.full() && strings.HasPrefix(key, leaf.keys.prefix) && key >= leaf.keys.whole[0] &&
-		(m.pathEnd == nil || key < *m.pathEnd)
+	return !leaf.full() && (m.run > 0 || strings.HasPrefix(key, leaf.keys.prefix)) &&
+		key >= leaf.keys.whole[0] && (m.pathEnd == nil || key < *m.pathEnd)
 }
 
 // descend makes m.path lead to the leaf for key. It splits full nodes on the way down, so that a split never
@@ -105,7 +109,7 @@ func (m *Map) descend(key string) {
 	m.ownRoot()
 	if m.root.full() {
 		m.root = newInner(m.owner, &keys{owner: m.owner}, []*node{m.root}, m.root.size)
-		m.root.splitChild(0)
+		m.root.splitChild(0, maxKeys/2)
 	}
 	n := m.root
 	m.path = append(m.path[:0], n)
@@ -113,7 +117,7 @@ func (m *Map) descend(key string) {
 	for !n.leaf() {
 		i := n.childFor(key)
 		if n.ownChild(i).full() {
-			n.splitChild(i)
+			n.splitChild(i, m.splitPoint(n.children[i], key))
 			i = n.childFor(key)
 		}
 		if i < n.keys.count {
@@ -122,6 +126,19 @@ func (m *Map) descend(key string) {
 		n = n.children[i]
 		m.path = append(m.path, n)
 	}
+}
+
+// longRun is the length from which a run is expected to continue.
+const longRun = maxKeys / 3
+
+// splitPoint returns the number of keys that the full node n keeps when it is split to add key. A long run
+// of ascending keys never returns to a leaf, so it would leave half of each leaf unused if it were split evenly.
+func (m *Map) splitPoint(n *node, key string) int {
+	if m.run < longRun || !n.leaf() {
+		return maxKeys / 2
+	}
+	i, _ := n.keys.search(key)
+	return min(max(i, maxKeys/2), maxKeys-1)
 }
 
 // Remove removes up to count consecutive entries, starting at the first key that is greater than or

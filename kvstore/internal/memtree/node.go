@@ -105,23 +105,22 @@ func (n *node) slot(key string, keep func(string) string) (value *uint64, added 
 	return &n.values[i], !found
 }
 
-// splitChild moves the upper half of child i into a new child at index i+1.
-func (n *node) splitChild(i int) {
-	const half = maxKeys / 2
+// splitChild moves all but the first kept keys of child i into a new child at index i+1.
+func (n *node) splitChild(i, kept int) {
 	left := n.ownChild(i)
 	left.forgetSum()
 	upper := new(*left.ownKeys())
-	n.ownKeys().insert(i, upper.whole[half])
-	left.keys.keepOnly(0, half)
+	n.ownKeys().insert(i, upper.whole[kept])
+	left.keys.keepOnly(0, kept)
 	var right *node
 	if left.leaf() {
-		upper.keepOnly(half, maxKeys)
-		right = newLeaf(n.owner, upper, left.values[half:])
-		left.values = slices.Delete(left.values, half, maxKeys)
+		upper.keepOnly(kept, maxKeys)
+		right = newLeaf(n.owner, upper, left.values[kept:])
+		left.values = slices.Delete(left.values, kept, maxKeys)
 	} else {
-		upper.keepOnly(half+1, maxKeys)
-		right = newInner(n.owner, upper, left.children[half+1:], sizeOf(left.children[half+1:]))
-		left.children = slices.Delete(left.children, half+1, maxKeys+1)
+		upper.keepOnly(kept+1, maxKeys)
+		right = newInner(n.owner, upper, left.children[kept+1:], sizeOf(left.children[kept+1:]))
+		left.children = slices.Delete(left.children, kept+1, maxKeys+1)
 	}
 	left.size -= right.size
 	n.children = slices.Insert(n.children, i+1, right)
