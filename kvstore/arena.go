@@ -63,8 +63,11 @@ func (s *slab) copyKey(key []byte) string {
 	return s.keys.String()[offset:]
 }
 
-// copyString is like copyKey, but takes a string.
+// copyString is like copyKey, but takes a string. It does not copy the result of the latest copyKey again.
 func (s *slab) copyString(key string) string {
+	if stored := s.keys.String(); strings.HasSuffix(stored, key) {
+		return stored[len(stored)-len(key):]
+	}
 	if len(key) > maxPackedBytes {
 		return strings.Clone(key)
 	}

@@ -84,7 +84,7 @@ func (s *emptyRanges) splitAt(key string) {
 	}
 	s.ends.Delete(from)
 	if from < key {
-		s.ends.Set(from, tree.Bound{Key: key, Some: true})
+		s.ends.Set(from, tree.Below(strings.Clone(key))) // see add
 	}
 	if after := key + "\x00"; !end.Some || after < end.Key {
 		s.ends.Set(after, end)

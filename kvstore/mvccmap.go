@@ -327,30 +327,35 @@ func (s *mvccSpace) SetKnown(key string, value []byte, exists bool) {
 	s.notifyLessor(key, value)
 }
 
+// Insert implements mvcc.Space.
+func (s *mvccSpace) Insert(key, value []byte) {
+	s.SetKnown(s.mutable.arena.keys.copyKey(key), value, false)
+}
+
 // Copy implements mvcc.Space. The write counters depend only on the arguments, because the source may
 // be in the mutable memtable on one node and in the tree on another. A checkpoint moves a split record,
 // but has to write any other value again.
-func (s *mvccSpace) Copy(key string, from mvcc.Source) {
+func (s *mvccSpace) Copy(key []byte, from mvcc.Source) {
 	if from.Split {
 		s.mutable.countWrite(len(key) + len(from.Key))
 	} else {
 		s.mutable.countWrite(len(key) + from.Len)
 		s.mutable.blobs++
 	}
-	s.mutable.setFrom(key, from.Key)
+	s.mutable.setFrom(s.mutable.arena.keys.copyKey(key), from.Key)
 }
 
 // Delete implements mvcc.Space.
 func (s *mvccSpace) Delete(key string) {
-	if s.mutable.has(key) {
-		s.DeleteKnown(key)
-	}
+	s.mutable.remove(key)
+	s.notifyLessor(key, nil)
 }
 
 // DeleteKnown implements mvcc.Space.
-func (s *mvccSpace) DeleteKnown(key string) {
-	s.mutable.removeKnown(key)
-	s.notifyLessor(key, nil)
+func (s *mvccSpace) DeleteKnown(key []byte) {
+	copied := s.mutable.arena.keys.copyKey(key)
+	s.mutable.removeKnown(copied)
+	s.notifyLessor(copied, nil)
 }
 
 // DeletePrefix implements mvcc.Space.

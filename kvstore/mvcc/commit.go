@@ -45,12 +45,12 @@ func (s *state) writeCurrent(space Space) {
 		if c.new.exists() {
 			space.SetKnown(currentPrefix+c.new.Key, s.encodeVersion(c.new), c.old.exists())
 		} else {
-			space.DeleteKnown(currentPrefix + c.new.Key)
+			space.DeleteKnown(s.mapKey(currentPrefix, c.new.Key))
 		}
 	}
 	for _, c := range s.changes {
 		if c.old.Lease != c.new.Lease && c.old.Lease != 0 {
-			space.DeleteKnown(attachedTo(c.old.Lease) + c.new.Key)
+			space.DeleteKnown(s.mapKey(attachedTo(c.old.Lease), c.new.Key))
 		}
 		if c.old.Lease != c.new.Lease && c.new.Lease != 0 {
 			space.Set(attachedTo(c.new.Lease)+c.new.Key, []byte{})
@@ -71,19 +71,33 @@ func (s *state) writeHistory(space Space) {
 	}
 	for index, c := range s.changes {
 		event := append(append(s.buffer(1+len(c.new.Key)), c.eventKind()), c.new.Key...)
-		eventBytes += insert(space, eventKey(n.runFirst, n.Revision, index), event)
+		eventBytes += insert(space, s.mapKey(eventsPrefix(n.runFirst), number(n.Revision), number(int64(index))), event)
 	}
 	for _, c := range s.changes {
 		switch c.eventKind() {
 		case eventDelete:
-			versionBytes += insert(space, versionKey(n.runFirst, deletedTag, c.new.Key, n.Revision), []byte{})
+			versionBytes += insert(space, s.historyKey(deletedPrefix(n.runFirst), c), []byte{})
 		case eventCreate:
-			versionBytes += insert(space, versionKey(n.runFirst, createdTag, c.new.Key, n.Revision), []byte{})
+			versionBytes += insert(space, s.historyKey(createdPrefix(n.runFirst), c), []byte{})
 		}
 	}
 	n.runBytes += versionBytes + eventBytes
 	n.HistoryBytes += versionBytes + eventBytes
 	n.runVersionBytes += versionBytes
+}
+
+// mapKey concatenates parts without allocating. The result is valid until the next call.
+func (s *state) mapKey(parts ...string) []byte {
+	s.keyScratch = s.keyScratch[:0]
+	for _, part := range parts {
+		s.keyScratch = append(s.keyScratch, part...)
+	}
+	return s.keyScratch
+}
+
+// historyKey is like mapKey for a record of c that is sorted by key and revision (see endedKey).
+func (s *state) historyKey(prefix string, c *change) []byte {
+	return s.mapKey(prefix, escapeZeros(c.new.Key), keyEnd, number(s.counters.Revision))
 }
 
 func (c *change) eventKind() byte {
@@ -102,7 +116,7 @@ func (s *state) writeOldVersion(space Space, c *change) int64 {
 	if !c.old.exists() {
 		return 0
 	}
-	ended := endedKey(s.counters.runFirst, c.old.Key, s.counters.Revision)
+	ended := s.historyKey(endedPrefix(s.counters.runFirst), c)
 	if c.rewrite {
 		return insert(space, ended, s.encodeVersion(c.old.Entry))
 	}
@@ -111,8 +125,8 @@ func (s *state) writeOldVersion(space Space, c *change) int64 {
 }
 
 // insert stores a record that does not exist yet, and returns its size.
-func insert(space Space, key string, value []byte) int64 {
-	space.SetKnown(key, value, false)
+func insert(space Space, key, value []byte) int64 {
+	space.Insert(key, value)
 	return int64(len(key) + len(value))
 }
 

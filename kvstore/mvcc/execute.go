@@ -29,7 +29,7 @@ const maxKeptScratch = 64 << 10
 // reset forgets the last request and keeps only its buffers. A Result does not refer to them.
 func (x *Executor) reset() {
 	changes, scratch := x.state.changes, x.state.scratch
-	*x = Executor{LeaseSeed: x.LeaseSeed}
+	*x = Executor{LeaseSeed: x.LeaseSeed, state: state{keyScratch: x.state.keyScratch}}
 	if cap(changes) <= DefaultOperations {
 		clear(changes)
 		x.state.changes = changes[:0]

@@ -85,12 +85,9 @@ func eventKey(run, revision int64, index int) string {
 	return runsPrefix + number(run) + eventTag + number(revision) + number(int64(index))
 }
 
-// versionKey returns the key of a history record with endedTag, createdTag or deletedTag.
-func versionKey(run int64, tag, key string, revision int64) string {
-	return runsPrefix + number(run) + tag + escapeZeros(key) + keyEnd + number(revision)
+func endedKey(run int64, key string, end int64) string {
+	return runsPrefix + number(run) + endedTag + escapeZeros(key) + keyEnd + number(end)
 }
-
-func endedKey(run int64, key string, end int64) string { return versionKey(run, endedTag, key, end) }
 
 // escape encodes key such that the sort order is preserved and no encoded key is a prefix of
 // another. This keeps all versions of a key adjacent when a revision is appended.

@@ -95,19 +95,21 @@ func (m *memory) SetKnown(key string, value []byte, exists bool) {
 	m.Set(key, value)
 }
 
-func (m *memory) DeleteKnown(key string) {
-	if _, found := m.entries.Get(key); !found {
+func (m *memory) Insert(key, value []byte) { m.SetKnown(string(key), value, false) }
+
+func (m *memory) DeleteKnown(key []byte) {
+	if _, found := m.entries.Get(string(key)); !found {
 		panic(fmt.Sprintf("key %q does not exist, but the caller claims that it does", key))
 	}
-	m.Delete(key)
+	m.Delete(string(key))
 }
 
-func (m *memory) Copy(key string, from Source) {
+func (m *memory) Copy(key []byte, from Source) {
 	value, _ := m.entries.Get(from.Key)
 	if len(value) != from.Len || (value[0] == 0) != from.Split {
 		panic(fmt.Sprintf("wrong source %+v", from))
 	}
-	m.SetKnown(key, value, false)
+	m.Insert(key, value)
 }
 
 func (m *memory) Count(from, to string) (n int) {

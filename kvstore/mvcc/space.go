@@ -68,18 +68,21 @@ type Source struct {
 	Split bool // whether the value is a split record, which the store can move without rewriting it
 }
 
-// Space is a writable Reader. An empty Space represents a new key space at revision 1.
+// Space is a writable Reader. An empty Space represents a new key space at revision 1. The implementation
+// must copy all arguments of type []byte.
 type Space interface {
 	Reader
-	// Set stores value under key. The implementation may retain key, but must copy value.
+	// Set stores value under key. The implementation may retain key.
 	Set(key string, value []byte)
 	// SetKnown is like Set for a caller that knows whether key exists, which saves a lookup.
 	SetKnown(key string, value []byte, exists bool)
+	// Insert is like Set for a key that does not exist.
+	Insert(key, value []byte)
 	// Copy stores the present value of from.Key under key, which must not exist. It should not load
 	// the value. The caller overwrites or deletes from.Key afterwards.
-	Copy(key string, from Source)
+	Copy(key []byte, from Source)
 	Delete(key string)
 	// DeleteKnown is like Delete for a caller that knows that key exists, which saves a lookup.
-	DeleteKnown(key string)
+	DeleteKnown(key []byte)
 	DeletePrefix(prefix string)
 }

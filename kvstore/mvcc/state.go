@@ -48,7 +48,8 @@ type state struct {
 
 	staleAttachments []string // map keys to delete from the index of keys by lease
 
-	scratch []byte // buffer for the record that is being written
+	scratch    []byte // buffer for the record that is being written
+	keyScratch []byte // buffer for its key
 }
 
 // buffer returns an empty buffer with at least the given capacity. It is valid until the next call.

@@ -38,17 +38,20 @@ func (s *Space) Set(key string, value []byte) { s.Map.Set(key, bytes.Clone(value
 // SetKnown implements mvcc.Space.
 func (s *Space) SetKnown(key string, value []byte, _ bool) { s.Set(key, value) }
 
+// Insert implements mvcc.Space.
+func (s *Space) Insert(key, value []byte) { s.Set(string(key), value) }
+
 // Copy implements mvcc.Space.
-func (s *Space) Copy(key string, from mvcc.Source) {
+func (s *Space) Copy(key []byte, from mvcc.Source) {
 	value, _ := s.Get(from.Key)
-	s.Set(key, value)
+	s.Insert(key, value)
 }
 
 // Delete implements mvcc.Space.
 func (s *Space) Delete(key string) { s.Map.Delete(key) }
 
 // DeleteKnown implements mvcc.Space.
-func (s *Space) DeleteKnown(key string) { s.Delete(key) }
+func (s *Space) DeleteKnown(key []byte) { s.Delete(string(key)) }
 
 // DeletePrefix implements mvcc.Space.
 func (s *Space) DeletePrefix(prefix string) {
