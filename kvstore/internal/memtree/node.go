@@ -94,53 +94,33 @@ func (n *node) ownKeys() *keys {
 	return n.keys
 }
 
-// slot implements Map.Slot for the subtree of n, which must not be full. It splits full nodes on
-// the way down, so that a split never has to propagate upwards.
+// slot implements Map.Slot for a leaf that is not full. The caller updates the sizes and sums.
 func (n *node) slot(key string, keep func(string) string) (value *uint64, added bool) {
-	n.forgetSum()
-	if n.leaf() {
-		return n.slotInLeaf(key, keep)
-	}
-	i := n.childFor(key)
-	if n.ownChild(i).full() {
-		n.splitChild(i)
-		i = n.childFor(key)
-	}
-	value, added = n.children[i].slot(key, keep)
-	if added {
-		n.size++
-	}
-	return value, added
-}
-
-func (n *node) slotInLeaf(key string, keep func(string) string) (value *uint64, added bool) {
 	i, found := n.keys.search(key)
 	if !found {
 		var zero uint64
 		n.ownKeys().insert(i, keep(key))
 		n.values = slices.Insert(n.values, i, zero)
-		n.size++
 	}
 	return &n.values[i], !found
 }
 
-// splitChild moves the upper half of child i into a new child at index i+1.
-func (n *node) splitChild(i int) {
-	const half = maxKeys / 2
+// splitChild moves all but the first kept keys of child i into a new child at index i+1.
+func (n *node) splitChild(i, kept int) {
 	left := n.ownChild(i)
 	left.forgetSum()
 	upper := new(*left.ownKeys())
-	n.ownKeys().insert(i, upper.whole[half])
-	left.keys.keepOnly(0, half)
+	n.ownKeys().insert(i, upper.whole[kept])
+	left.keys.keepOnly(0, kept)
 	var right *node
 	if left.leaf() {
-		upper.keepOnly(half, maxKeys)
-		right = newLeaf(n.owner, upper, left.values[half:])
-		left.values = slices.Delete(left.values, half, maxKeys)
+		upper.keepOnly(kept, maxKeys)
+		right = newLeaf(n.owner, upper, left.values[kept:])
+		left.values = slices.Delete(left.values, kept, maxKeys)
 	} else {
-		upper.keepOnly(half+1, maxKeys)
-		right = newInner(n.owner, upper, left.children[half+1:], sizeOf(left.children[half+1:]))
-		left.children = slices.Delete(left.children, half+1, maxKeys+1)
+		upper.keepOnly(kept+1, maxKeys)
+		right = newInner(n.owner, upper, left.children[kept+1:], sizeOf(left.children[kept+1:]))
+		left.children = slices.Delete(left.children, kept+1, maxKeys+1)
 	}
 	left.size -= right.size
 	n.children = slices.Insert(n.children, i+1, right)
