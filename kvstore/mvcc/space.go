@@ -68,7 +68,7 @@ type Source struct {
 	Split bool // whether the value is a split record, which the store can move without rewriting it
 }
 
-// Space is a writable Reader. An empty Space represents a new key space at revision 1. The implementation
+// Space is a writable Reader. An empty Space represents a new key space at revision 1. An implementation
 // must copy all arguments of type []byte.
 type Space interface {
 	Reader

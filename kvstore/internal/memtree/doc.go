@@ -13,7 +13,8 @@
 // node continues to share its keys, which make up two thirds of its size, until a key is added or
 // removed.
 //
-// A write remembers its path. If the next key belongs in the same leaf, no inner node is searched.
+// A write remembers its path. If the next key belongs in the same leaf, no inner node is searched. A
+// long run of such writes splits a leaf at its own position instead of in the middle.
 //
 // Nodes are never merged, but a node is dropped when it becomes empty. Memory use and tree height
 // are therefore bounded by the number of keys ever added. This suits a memtable, which accepts a

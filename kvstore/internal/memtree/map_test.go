@@ -165,20 +165,25 @@ func TestSlot_DoesNotReuseAnOutdatedPath(t *testing.T) {
 	require.EqualValues(t, 3, value)
 }
 
-// Keys that come in order leave each node half full, which is the worst case.
+// Descending keys leave each node half full. Ascending keys fill the leaves.
 func TestMap_MemoryPerKeyIsBounded(t *testing.T) {
 	keys := make([]string, 30_000)
 	for i := range keys {
 		keys[i] = fmt.Sprintf("%08d", i)
 	}
-	var m Map
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	for _, key := range keys {
-		m.Set(key, 1)
+	bytesPerKey := func() int {
+		var m Map
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		for _, key := range keys {
+			m.Set(key, 1)
+		}
+		runtime.ReadMemStats(&after)
+		return int(after.TotalAlloc-before.TotalAlloc) / m.Len()
 	}
-	runtime.ReadMemStats(&after)
-	require.Less(t, int(after.TotalAlloc-before.TotalAlloc)/m.Len(), 80)
+	require.Less(t, bytesPerKey(), 50, "ascending")
+	slices.Reverse(keys)
+	require.Less(t, bytesPerKey(), 80, "descending")
 }
 
 func TestSum_VisitsFewEntriesAfterAWrite(t *testing.T) {
