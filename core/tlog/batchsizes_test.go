@@ -58,13 +58,14 @@ func TestLargeBatchesAreWrittenOnce(t *testing.T) {
 	require.Less(t, l.disk.Counters().Syncs-syncs, 230)
 	require.Zero(t, l.Stats().Compressed)
 
-	// An idle log catches up.
+	// An idle log preallocates again, but still leaves the segments that shrink little alone.
 	j := l.NextSyncMarker()
 	j.Run()
 	_, err := l.FinishSync(j)
 	require.NoError(t, err)
 	l.maintain()
-	require.Equal(t, l.Stats().Segments-1, l.Stats().Compressed)
+	require.Greater(t, l.Stats().Segments, 1)
+	require.Zero(t, l.Stats().Compressed)
 	require.Contains(t, names(l.disk), aheadName)
 }
 

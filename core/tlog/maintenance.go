@@ -188,9 +188,9 @@ const maxPostponingLogBytes = 2 << 30
 // chooseCompression starts the compression of the oldest suitable segment, or returns nil.
 //
 // While batches are large, a log of moderate size soon removes its segments anyway. Compressing one that
-// shrinks little would then add most of its size to the bytes written, so it waits until the load ends.
+// shrinks little would add most of its size to the bytes written, so it waits until the space matters.
 func (l *Log) chooseCompression(keep core.Instance) *compression {
-	postpone := l.batchSizes.large && l.Stats().Bytes <= maxPostponingLogBytes && l.hasSpace(maxPostponingLogBytes)
+	postpone := l.Stats().Bytes <= maxPostponingLogBytes && l.hasSpace(maxPostponingLogBytes)
 	for i := range l.segments {
 		s := &l.segments[i]
 		if s.tlx || s.superseded || postpone && s.shrinksLittle || slices.Contains(l.maintenance.uncompressible, s.number) {
@@ -199,7 +199,7 @@ func (l *Log) chooseCompression(keep core.Instance) *compression {
 		small := s.end <= maxBlocks*blockBytes && s.batchesOffset <= maxRawHeader
 		if small && l.unneeded(i, keep) && l.hasSpace(s.end) {
 			return &compression{compressedHead: newCompressedHead(s.number, s.end),
-				batchesOffset: s.batchesOffset, sampleFirst: postpone}
+				batchesOffset: s.batchesOffset, sampleFirst: postpone && l.batchSizes.large}
 		}
 	}
 	return nil

@@ -20,6 +20,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/realnet/etcdsnapshot"
+	"github.com/openvstorage/arakoon-go/realnet/internal/ahead"
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 )
 
@@ -70,7 +71,7 @@ func (s *Server) snapshot(ctx context.Context, stream pb.Maintenance_SnapshotSer
 		if err != nil {
 			return 0, nil, err
 		}
-		return w.Size(), w.Write, nil
+		return w.Size() - sha256.Size, w.WriteDatabase, nil
 	})
 	if err != nil {
 		return err
@@ -80,7 +81,8 @@ func (s *Server) snapshot(ctx context.Context, stream pb.Maintenance_SnapshotSer
 		return err
 	}
 	s.cfg.Log.Info("sent an etcd snapshot", "client", callerOf(ctx).account.Client(), "revision", counters.Revision, "keys", counters.Keys,
-		"leases", counters.Leases, "bytes", size, "prepared_in", prepared.Round(time.Millisecond), "took", time.Since(began).Round(time.Millisecond))
+		"leases", counters.Leases, "bytes", size+sha256.Size, "prepared_in", prepared.Round(time.Millisecond),
+		"took", time.Since(began).Round(time.Millisecond))
 	return nil
 }
 
@@ -108,19 +110,28 @@ func (s *Server) authorizeSnapshot(ctx context.Context) error {
 	return cmp.Or(c.checkIdentity(policy), policy.Require(c.user, command.Grant{Role: command.RoleAdmin}))
 }
 
-// sendSnapshot sends a snapshot of the given size and closes it. As in etcd, the checksum has its own
-// response and does not count towards the remaining bytes.
+// sendSnapshot sends a database of the given size and its checksum, and closes the database. As in etcd, the
+// checksum has its own response and does not count towards the remaining bytes.
+//
+// Another goroutine reads the database, because encoding it takes about as long as hashing and sending it.
 func (s *Server) sendSnapshot(stream pb.Maintenance_SnapshotServer, size int64, from io.ReadCloser) error {
-	release := sync.OnceFunc(func() { _ = from.Close() }) // the next start removes a remaining temporary file
+	blobs := ahead.Start(func() ([]byte, error) {
+		blob := make([]byte, snapshotChunkBytes)
+		n, err := io.ReadFull(from, blob)
+		if n > 0 && err == io.ErrUnexpectedEOF {
+			err = nil // the last blob is shorter
+		}
+		return blob[:n], err
+	})
+	release := sync.OnceFunc(func() {
+		blobs.Stop()
+		_ = from.Close() // the next start removes a remaining temporary file
+	})
 	defer release()
 	idleTime := time.Duration(s.snapshotIdleTime.Load())
-	send := func(length, remaining int64) error {
+	send := func(blob []byte, remaining int64) error {
 		// The caller may have lost its role since the call began.
 		if err := s.authorizeSnapshot(stream.Context()); err != nil {
-			return err
-		}
-		blob := make([]byte, length)
-		if _, err := io.ReadFull(from, blob); err != nil {
 			return err
 		}
 		// Send cannot be interrupted, so the timer frees the checkpoint and the backup slot.
@@ -131,14 +142,22 @@ func (s *Server) sendSnapshot(stream pb.Maintenance_SnapshotServer, size int64, 
 		}
 		return err
 	}
-	for remaining := size - sha256.Size; remaining > 0; {
-		length := min(remaining, snapshotChunkBytes)
-		remaining -= length
-		if err := send(length, remaining); err != nil {
+	sum := sha256.New()
+	for remaining := size; ; {
+		blob, err := blobs.Next()
+		// Only the end of from confirms that the encoder has found no fault.
+		if err == io.EOF && remaining == 0 {
+			return send(sum.Sum(nil), 0)
+		}
+		if err != nil {
+			return err
+		}
+		sum.Write(blob)
+		remaining -= int64(len(blob))
+		if err := send(blob, remaining); err != nil {
 			return err
 		}
 	}
-	return send(sha256.Size, 0)
 }
 
 // snapshotError converts the failure of a snapshot to a status error. It avoids the code

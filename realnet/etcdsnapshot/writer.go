@@ -90,7 +90,16 @@ func (w *Writer) Size() int64 { return int64(w.layout.pages)*builtPageSize + che
 // Write writes the snapshot to out.
 func (w *Writer) Write(out io.Writer) error {
 	sum := sha256.New()
-	b := newBuilder(bufio.NewWriterSize(io.MultiWriter(out, sum), outputBytes))
+	if err := w.WriteDatabase(io.MultiWriter(out, sum)); err != nil {
+		return err
+	}
+	_, err := out.Write(sum.Sum(nil))
+	return err
+}
+
+// WriteDatabase is like Write, but leaves it to the caller to append the SHA-256 hash of the output.
+func (w *Writer) WriteDatabase(out io.Writer) error {
+	b := newBuilder(bufio.NewWriterSize(out, outputBytes))
 	b.writeHeaders(w.layout)
 	written, err := w.build(b, w.writeChanges)
 	if err := cmp.Or(w.space.Err(), err, b.err); err != nil {
@@ -99,11 +108,7 @@ func (w *Writer) Write(out io.Writer) error {
 	if written != w.layout {
 		return fmt.Errorf("the snapshot has the layout %+v instead of %+v", written, w.layout)
 	}
-	if err := b.out.Flush(); err != nil {
-		return err
-	}
-	_, err = out.Write(sum.Sum(nil))
-	return err
+	return b.out.Flush()
 }
 
 func (w *Writer) buildIndex() error {

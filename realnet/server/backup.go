@@ -19,6 +19,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/archive"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/host"
+	"github.com/openvstorage/arakoon-go/realnet/internal/ahead"
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 	"github.com/openvstorage/arakoon-go/realnet/server/native"
 )
@@ -170,6 +171,37 @@ func (b *backupStream) Close() error {
 	return b.scratch.removeAll()
 }
 
+// readAheadExport reads a checkpoint while its earlier chunks are compressed. It can be read only once, in order.
+type readAheadExport struct {
+	core.RevocableExport
+	chunks *ahead.Reader
+}
+
+func (e *readAheadExport) start(chunkBytes int) {
+	var last []byte
+	begin, done := true, false
+	e.chunks = ahead.Start(func() (chunk []byte, err error) {
+		if done {
+			return nil, io.EOF
+		}
+		chunk, last, done, err = e.RevocableExport.Read(last, begin, chunkBytes)
+		begin = false
+		if err == io.EOF {
+			err = io.ErrUnexpectedEOF // a short read must not pass for the end of the checkpoint
+		}
+		return chunk, err
+	})
+}
+
+// Read implements core.Export. The last chunk is empty.
+func (e *readAheadExport) Read([]byte, bool, int) (chunk, last []byte, done bool, err error) {
+	chunk, err = e.chunks.Next()
+	if err == io.EOF {
+		return kvstore.EmptyChunk(), nil, true, nil
+	}
+	return chunk, nil, false, err
+}
+
 func (s *Server) encodeFullBackup(b *backupStream, stale bool) error {
 	origin := archive.Origin{Genesis: b.checkpoint.Genesis, Node: s.cfg.Name, Taken: core.WallTimeOf(time.Now()), Stale: stale, Bytes: b.checkpoint.Bytes}
 	checkpoint := &readAheadExport{RevocableExport: b.checkpoint}
@@ -178,7 +210,8 @@ func (s *Server) encodeFullBackup(b *backupStream, stale bool) error {
 		return err
 	}
 	b.encodeWith(func(w io.Writer) error {
-		defer checkpoint.stop()
+		checkpoint.start(encoder.ChunkBytes)
+		defer checkpoint.chunks.Stop()
 		for {
 			piece, err := encoder.Next()
 			if err == io.EOF {

@@ -54,7 +54,6 @@
 //	archive.go                                continuous backup, whose destinations are in package bucket
 //	etcd.go                                   the methods used by package etcd
 //	backup_convert.go                         converting a backup for package etcd
-//	backup_readahead.go                       reading a checkpoint while a backup is compressed
 //	disks.go, splitdisk.go, resources.go      directories, disk space and memory
 //	monitor.go                                the published status and statistics
 //	hanging.go, jobmeter.go                   detecting hung jobs, and measuring the progress of background work

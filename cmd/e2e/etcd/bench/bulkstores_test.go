@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"testing"
 
@@ -80,8 +81,11 @@ func (e bulkEtcd) logCatchUp(b *testing.B, node int) {
 	require.NoError(b, err)
 	log = log[bytes.LastIndex(log, []byte("starting an etcd server"))+1:]
 	b.Logf("snapshots installed: %d; timeouts of 7 s before the member was published: %d",
-		bytes.Count(log, []byte(`"applied snapshot"`)), bytes.Count(log, []byte("failed to publish local member")))
+		bytes.Count(log, []byte(`"applied snapshot"`)), len(publishTimeout.FindAll(log, -1)))
 }
+
+// publishTimeout does not match the attempts that fail at once, which a member repeats without a wait.
+var publishTimeout = regexp.MustCompile(`failed to publish local member.*"error":"[^"]*(timed out|deadline exceeded)`)
 
 func (bulkEtcd) backupCommand(string) []string { return nil }
 
