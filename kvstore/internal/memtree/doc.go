@@ -25,6 +25,7 @@
 //	keys.go      the keys of one node, and searching them
 //	node.go      nodes, copy-on-write and splits
 //	map.go       reads and writes
+//	filter.go    rejecting missing keys without a search
 //	iterator.go  iteration in both directions
 //	sum.go       sums over key ranges
 package memtree

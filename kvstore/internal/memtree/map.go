@@ -8,8 +8,9 @@ import "strings"
 //
 // Map is not generic, because every package that uses a store would compile it again (see package sorted).
 type Map struct {
-	root  *node  // nil if the map is empty
-	owner *owner // copy-on-write token, or nil if there has been no write since the last Clone
+	root   *node   // nil if the map is empty
+	owner  *owner  // copy-on-write token, or nil if there has been no write since the last Clone
+	filter *filter // includes all keys of m, or is nil while m is small
 
 	// path holds the nodes from the root to the leaf of the previous Slot, all of which m owns. It lets a run
 	// of nearby keys skip the search of the inner nodes. Remove and Clone empty it.
@@ -23,7 +24,7 @@ type Map struct {
 func (m *Map) Clone() Map {
 	m.owner = nil
 	m.path = m.path[:0]
-	return Map{root: m.root}
+	return Map{root: m.root, filter: m.filter}
 }
 
 // Len returns the number of entries.
@@ -37,7 +38,7 @@ func (m *Map) Len() int {
 // Get returns the value for key, and reports whether the key exists.
 func (m *Map) Get(key string) (value uint64, found bool) {
 	n := m.root
-	if n == nil {
+	if n == nil || m.filter.excludes(key) {
 		return value, false
 	}
 	for !n.leaf() {
@@ -88,6 +89,9 @@ func (m *Map) Slot(key string, keep func(string) string) *uint64 {
 		if added {
 			n.size++
 		}
+	}
+	if added {
+		m.addToFilter(key)
 	}
 	return value
 }

@@ -165,7 +165,7 @@ func TestSlot_DoesNotReuseAnOutdatedPath(t *testing.T) {
 	require.EqualValues(t, 3, value)
 }
 
-// Descending keys leave each node half full. Ascending keys fill the leaves.
+// Descending keys leave each node half full. Ascending keys fill the leaves. The filter has a fixed size.
 func TestMap_MemoryPerKeyIsBounded(t *testing.T) {
 	keys := make([]string, 30_000)
 	for i := range keys {
@@ -179,7 +179,7 @@ func TestMap_MemoryPerKeyIsBounded(t *testing.T) {
 			m.Set(key, 1)
 		}
 		runtime.ReadMemStats(&after)
-		return int(after.TotalAlloc-before.TotalAlloc) / m.Len()
+		return int(after.TotalAlloc-before.TotalAlloc-8*filterWords) / m.Len()
 	}
 	require.Less(t, bytesPerKey(), 50, "ascending")
 	slices.Reverse(keys)
