@@ -3,7 +3,7 @@
 package ahead
 
 import (
-	"io"
+	"runtime"
 	"sync/atomic"
 )
 
@@ -11,8 +11,13 @@ import (
 // that a store loads together. A Reader holds at most two batches, each of which can exceed this size by one piece.
 const BatchBytes = 8 << 20
 
+// minProcessors is the number of processors from which the stages overlap. If they occupied all processors, the Go
+// runtime would poll the network only every 10 ms, which tripled the latency of requests during a backup.
+const minProcessors = 3
+
 // Reader returns the pieces of a producer in order.
 type Reader struct {
+	produce func() ([]byte, error) // nil if the producer has a goroutine of its own
 	batches chan batch
 	current batch
 	stopped atomic.Bool
@@ -24,11 +29,21 @@ type batch struct {
 	err    error
 }
 
-// Start calls produce on a new goroutine until it returns an error, which is io.EOF at the end of the sequence.
-// produce must not reuse the memory of a piece. The caller must call Stop.
+// Start calls produce until it returns an error, which is io.EOF at the end of the sequence. It uses a new goroutine
+// if the process has enough processors, and otherwise leaves the calls to Next. produce must not reuse the memory of a
+// piece. The caller must call Stop.
 func Start(produce func() (piece []byte, err error)) *Reader {
+	return start(produce, runtime.GOMAXPROCS(0))
+}
+
+func start(produce func() ([]byte, error), processors int) *Reader {
 	r := &Reader{batches: make(chan batch)}
-	go r.run(produce)
+	if processors < minProcessors {
+		r.produce = produce
+		close(r.batches)
+	} else {
+		go r.run(produce)
+	}
 	return r
 }
 
@@ -50,25 +65,24 @@ func (r *Reader) run(produce func() ([]byte, error)) {
 	}
 }
 
-// Next returns the next piece, or the producer's error once all earlier pieces have been returned. After Stop, it
-// may return io.ErrClosedPipe instead. It must not be called concurrently with itself.
+// Next returns the next piece, or the producer's error once all earlier pieces have been returned. It must not be
+// called after an error, nor during or after Stop.
 func (r *Reader) Next() ([]byte, error) {
+	if r.produce != nil {
+		return r.produce()
+	}
 	for len(r.current.pieces) == 0 {
 		if r.current.err != nil {
 			return nil, r.current.err
 		}
-		var open bool
-		r.current, open = <-r.batches
-		if !open || r.stopped.Load() { // Stop may have discarded an earlier batch
-			r.current = batch{err: io.ErrClosedPipe}
-		}
+		r.current = <-r.batches
 	}
 	piece := r.current.pieces[0]
 	r.current.pieces = r.current.pieces[1:]
 	return piece, nil
 }
 
-// Stop returns once the producer is no longer running. Any goroutine may call it, any number of times.
+// Stop returns once the producer is no longer running.
 func (r *Reader) Stop() {
 	r.stopped.Store(true)
 	for range r.batches {

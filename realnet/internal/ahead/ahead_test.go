@@ -23,38 +23,32 @@ func numbered(pieces int, end error, calls *int) func() ([]byte, error) {
 
 func TestReader_ReturnsEveryPieceBeforeTheError(t *testing.T) {
 	for _, end := range []error{io.EOF, errors.New("unreadable")} {
-		for _, pieces := range []int{0, 1, 4, 5, 11} {
+		for pieces, processors := range map[int]int{0: 8, 1: 8, 3: 2, 4: 8, 5: 8, 11: 8} {
 			calls := 0
-			r := Start(numbered(pieces, end, &calls))
+			r := start(numbered(pieces, end, &calls), processors)
 			for number := 1; number <= pieces; number++ {
 				piece, err := r.Next()
 				require.NoError(t, err)
 				require.Equal(t, BatchBytes/4+number, len(piece))
 			}
-			for range 2 {
-				_, err := r.Next()
-				require.Equal(t, end, err)
-			}
+			_, err := r.Next()
+			require.Equal(t, end, err)
 			r.Stop()
 			require.Equal(t, pieces+1, calls)
 		}
 	}
 }
 
-func TestReader_HoldsTwoBatchesForAStalledConsumerAndSkipsNoneAfterStop(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		calls := 0
-		r := Start(numbered(100, io.EOF, &calls))
-		_, err := r.Next()
-		require.NoError(t, err)
-		synctest.Wait()
-		r.Stop()
-		require.Equal(t, 8, calls)
-		returned := 0
-		for ; err == nil; _, err = r.Next() {
-			returned++
-		}
-		require.Equal(t, io.ErrClosedPipe, err)
-		require.Equal(t, 4, returned)
-	})
+func TestReader_ProducesTwoBatchesForAStalledConsumerUnlessProcessorsAreScarce(t *testing.T) {
+	for processors, want := range map[int]int{minProcessors - 1: 1, minProcessors: 8} {
+		synctest.Test(t, func(t *testing.T) {
+			calls := 0
+			r := start(numbered(100, io.EOF, &calls), processors)
+			_, err := r.Next()
+			require.NoError(t, err)
+			synctest.Wait()
+			r.Stop()
+			require.Equal(t, want, calls)
+		})
+	}
 }
