@@ -22,6 +22,7 @@ var _ mvcc.HeadReader = (*exportReader)(nil)
 type exportReader struct {
 	export core.Export
 	err    error
+	values tree.ValueReader // holds the results of GetAll
 }
 
 // use calls read with the MVCC tree, unless there is none or an earlier read has failed.
@@ -135,18 +136,20 @@ func (r *exportReader) Load(handles []any) [][]byte {
 	for i, handle := range handles {
 		keys[i] = handle.(string)
 	}
-	return r.GetAll(keys)
+	return r.getAll(keys, new(tree.ValueReader))
 }
 
 // GetAll implements mvcc.BatchReader.
-func (r *exportReader) GetAll(keys []string) [][]byte {
+func (r *exportReader) GetAll(keys []string) [][]byte { return r.getAll(keys, &r.values) }
+
+func (r *exportReader) getAll(keys []string, reader *tree.ValueReader) [][]byte {
 	all := make([][]byte, len(keys))
 	r.use(func(root *tree.Root) error {
 		values, err := root.FindAll(keys)
 		if err != nil {
 			return err
 		}
-		err = tree.ReadValues(values)
+		err = reader.Read(values)
 		for i := 0; i < len(values) && err == nil; i++ {
 			all[i], err = values[i].Read()
 		}

@@ -4,7 +4,7 @@ package mvcc
 type BatchReader interface {
 	Reader
 	// GetAll returns the value of each key, or nil for a key that does not exist. The keys may be in any
-	// order.
+	// order. The values are valid until the next call of GetAll.
 	GetAll(keys []string) [][]byte
 }
 
@@ -22,7 +22,7 @@ func EachHead(r Reader, visit func(e Entry, valueLen int) bool) error {
 }
 
 // LoadCurrent returns the current versions of the keys. It returns ErrUnreadable if a read fails, and
-// ErrInconsistent if a key does not exist.
+// ErrInconsistent if a key does not exist. The values are valid until the next call.
 func LoadCurrent(r BatchReader, keys []string) ([]Entry, error) {
 	mapKeys := make([]string, len(keys))
 	for i, key := range keys {

@@ -319,7 +319,7 @@ func (f *file) WriteAt(p []byte, off int64) (int, error) {
 	if f.uncached {
 		f.written += n
 	} else if n >= writeBehindBytes {
-		startWriteback(f.f, off, int64(n))
+		StartWriteback(f.f, off, int64(n))
 	}
 	return n, translateError(err)
 }

@@ -58,8 +58,9 @@ const directFlag = unix.O_DIRECT
 // extends to the end of the file. A failure is ignored, because the cached pages remain valid.
 func dropCache(f *os.File, off, n int64) { _ = unix.Fadvise(int(f.Fd()), off, n, unix.FADV_DONTNEED) }
 
-// startWriteback asks the kernel to start writing a range of f to the drive. It does not wait, so it neither
-// makes the range durable nor consumes a write error, which the next sync still reports.
-func startWriteback(f *os.File, off, n int64) {
+// StartWriteback asks the kernel to start writing a range of f to the drive. If n is 0, the range extends to
+// the end of the file. It does not wait, so it neither makes the range durable nor consumes a write error, which the
+// next sync still reports.
+func StartWriteback(f *os.File, off, n int64) {
 	_ = control(f, "sync_file_range", func(fd int) error { return unix.SyncFileRange(fd, off, n, unix.SYNC_FILE_RANGE_WRITE) })
 }

@@ -20,4 +20,5 @@ const directFlag = 0
 
 func dropCache(*os.File, int64, int64) {}
 
-func startWriteback(*os.File, int64, int64) {}
+// StartWriteback does nothing, because only Linux can start to write a file without waiting.
+func StartWriteback(*os.File, int64, int64) {}

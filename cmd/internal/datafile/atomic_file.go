@@ -11,6 +11,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/cmd/internal/offline"
 	"github.com/openvstorage/arakoon-go/cmd/internal/term"
+	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 	"github.com/openvstorage/arakoon-go/realnet/safepath"
 )
 
@@ -20,16 +21,23 @@ type Output struct {
 	to      io.Writer
 	File    *os.File // nil for standard output
 	Path    string   // final name of File, or "" if File is written directly
-	written bool     // true once a byte has been written
+	written int64    // number of bytes that have been written
 	Failure error    // error of a failed write
 
 	replacement *safepath.Replacement // nil if File is written directly
 }
 
+// writebackBytes is the interval at which the data of a regular file is passed to the drive. One sync of a whole backup
+// would delay the log of a node on the same drive for a second.
+const writebackBytes = 1 << 20
+
 // Write implements io.Writer.
 func (t *Output) Write(p []byte) (int, error) {
 	n, err := t.to.Write(p)
-	t.written = t.written || n > 0
+	if t.Path != "" && t.written%writebackBytes+int64(n) >= writebackBytes {
+		osdisk.StartWriteback(t.File, 0, 0)
+	}
+	t.written += int64(n)
 	t.Failure = cmp.Or(t.Failure, err)
 	return n, err
 }
@@ -50,7 +58,7 @@ func (t *Output) MoveToFront(p []byte, off int64) error {
 
 // Restart discards the data that has been written. That is impossible for a pipe or a device.
 func (t *Output) Restart() error {
-	if !t.written {
+	if t.written == 0 {
 		return nil
 	}
 	if t.Path == "" {
