@@ -6,7 +6,7 @@ import "github.com/openvstorage/arakoon-go/core"
 //
 // A sync is fastest if it overwrites zeros, because the file system then has no metadata to update. But
 // the zeros double the bytes written, which costs more than that metadata once a batch has a few pages.
-// While batches are large, the log therefore allocates space without writing zeros. It also postpones
+// While batches are large, the log therefore allocates space without writing zeros. It also skips
 // some compression (see chooseCompression).
 type batchSizes struct {
 	mean  int64 // exponential moving average of the bytes in the records of a batch
