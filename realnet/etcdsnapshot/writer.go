@@ -36,7 +36,7 @@ type Scratch interface {
 
 const (
 	// A batch of values is loaded when it has loadBytes or loadEntries.
-	loadBytes   = 8 << 20
+	loadBytes   = 2 << 20
 	loadEntries = 4096
 	// outputBytes is the size of the writes to the output.
 	outputBytes = 256 << 10
