@@ -310,10 +310,12 @@ func (e *encoder) message(m proto.Message) {
 		e.keyValue(kv)
 		return
 	}
-	// The scalar fields follow the nested messages. Protobuf allows fields in any order.
+	// Byte strings and nested messages precede the other fields. Protobuf allows fields in any order.
 	scalars := m.ProtoReflect().New()
 	m.ProtoReflect().Range(func(field protoreflect.FieldDescriptor, value protoreflect.Value) bool {
 		switch {
+		case field.Kind() == protoreflect.BytesKind && !field.IsList():
+			e.bytes(field.Number(), value.Bytes())
 		case field.Kind() != protoreflect.MessageKind || field.IsMap():
 			scalars.Set(field, value)
 		case field.IsList():

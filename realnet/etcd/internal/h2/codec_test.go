@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -40,6 +41,7 @@ func TestEncode_ALargeResponseRefersToItsValues(t *testing.T) {
 		list,
 		&pb.TxnResponse{Succeeded: true, Responses: []*pb.ResponseOp{{}, {Response: &pb.ResponseOp_ResponseRange{ResponseRange: list}}}},
 		&pb.WatchResponse{WatchId: 4, Events: events},
+		&pb.SnapshotResponse{RemainingBytes: 5, Blob: last.Value, Version: strings.Repeat("3", chunkBytes)},
 	} {
 		e, err := encode(m, proto.Size(m))
 		require.NoError(t, err)
