@@ -2,8 +2,10 @@ package archive
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"maps"
 	"slices"
@@ -353,8 +355,10 @@ func TestRanges_DoNotBridgeTheGapAfterALateFirstSegment(t *testing.T) {
 func TestContainer_EachFormatDetectsAnExchangedFrame(t *testing.T) {
 	for _, format := range []byte{firstFormat, fastFormat} {
 		w := newContainerWriter(typeBackup, format)
-		w.add([]byte("one"))
-		w.add([]byte("two"))
+		for _, text := range [][]byte{[]byte("one"), []byte("two")} {
+			// All payloads that end with their own CRC have the same CRC, so the frames have equal headers.
+			w.add(binary.LittleEndian.AppendUint32(text, crc32.Checksum(text, castagnoli)))
+		}
 		w.end()
 		readAll := func(data []byte) error {
 			r, err := newContainerReader("object", bytes.NewReader(data), typeBackup)
@@ -365,7 +369,7 @@ func TestContainer_EachFormatDetectsAnExchangedFrame(t *testing.T) {
 		}
 		data := w.drain()
 		require.Equal(t, io.EOF, readAll(data))
-		const frameBytes = frameHeaderBytes + len("one")
+		const frameBytes = frameHeaderBytes + len("one") + crc32.Size
 		copy(data[preambleBytes:], data[preambleBytes+frameBytes:][:frameBytes])
 		require.ErrorContains(t, readAll(data), "do not match its checksum")
 	}

@@ -13,7 +13,6 @@ import (
 	"slices"
 
 	"github.com/klauspost/compress/zstd"
-
 	"github.com/zeebo/xxh3"
 )
 
