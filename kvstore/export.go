@@ -53,7 +53,8 @@ const twoTreesManifest = 3
 
 var (
 	errManifest = errors.New("kvstore: malformed snapshot manifest")
-	errChunk    = errors.New("kvstore: malformed snapshot chunk")
+	// errChunk wraps core.ErrSnapshot, so that a restore treats it as damage and tries an older backup.
+	errChunk = fmt.Errorf("%w: malformed chunk", core.ErrSnapshot)
 
 	castagnoli = crc32.MakeTable(crc32.Castagnoli)
 )

@@ -202,6 +202,7 @@ func TestDamage_IsNamedAndNeverYieldsAWrongState(t *testing.T) {
 		"truncated":           func(data []byte) []byte { return data[:len(data)-frameHeaderBytes-len(Checksum{})] },
 		"extended":            func(data []byte) []byte { return append(data, 0) },
 		"removed":             nil,
+		"frame repeated":      repeatLargestFrame,
 	}
 	// Nothing else records that these objects have existed.
 	lastSegments := []string{SegmentName(1, 12), SegmentName(2, 24)}
@@ -222,6 +223,21 @@ func TestDamage_IsNamedAndNeverYieldsAWrongState(t *testing.T) {
 			})
 		}
 	}
+}
+
+// repeatLargestFrame damages a container in a way that the checksums of its frames do not reveal. In a
+// full backup, the largest frame is a chunk.
+func repeatLargestFrame(data []byte) []byte {
+	var start, size int
+	for at := preambleBytes; at < len(data); {
+		n := frameHeaderBytes + int(binary.LittleEndian.Uint32(data[at+1:]))
+		if n > size {
+			start = at
+			size = n
+		}
+		at += n
+	}
+	return slices.Concat(data[:start+size], data[start:])
 }
 
 // checkDamage checks that Verify and restores agree on the points that survive the damage to an object.

@@ -98,6 +98,12 @@ func TestBackupVerify_NamesTheDamagedObjectAndTheLatestRestorablePoint(t *testin
 	require.Contains(t, out, `"clean":false`)
 }
 
+func TestBackupList_StatesThatItHasNotCheckedAFile(t *testing.T) {
+	file := archiveWithGap{dir: newArchiveWithGap(t).backup}
+	_, message := file.inspect(t, term.ExitOK, "list")
+	require.Contains(t, message, "run arakoon backup verify")
+}
+
 func TestBackupListAndVerify_DescribeAHoleBeforeAnIntactBackup(t *testing.T) {
 	a := archiveWithGap{dir: t.TempDir()}
 	to, err := bucket.Open(a.dir)

@@ -110,6 +110,9 @@ func (s *Source) backups() (all []*archive.Backup) {
 // onlyBackup returns the backup of a source that is a file.
 func (s *Source) onlyBackup() *archive.Backup { return s.backups()[0] }
 
+// uncheckedHint follows a listing, which reads only the beginning of each file.
+const uncheckedHint = "These ranges were not checked for holes or damage. To check them, run arakoon backup verify"
+
 func listBackups(a *term.App, s *Source) error {
 	c := s.Catalog
 	damage := c.KnownDamage()
@@ -131,12 +134,11 @@ func listBackups(a *term.App, s *Source) error {
 		w = a.Stdout
 	}
 	_, err := fmt.Fprint(w, describeRanges(c, c.Ranges()), describeDamage(damage))
-	switch {
-	case len(damage) > 0:
+	if len(damage) > 0 {
 		fmt.Fprintln(a.Stderr, "These ranges were not checked for further holes. Next: "+
 			"run arakoon backup verify to find the latest point that can still be restored")
-	case !s.IsFile:
-		fmt.Fprintln(a.Stderr, "These ranges were not checked for holes. To check them, run arakoon backup verify")
+	} else {
+		fmt.Fprintln(a.Stderr, uncheckedHint)
 	}
 	return errors.Join(err, damageOutcome(damage))
 }
@@ -290,6 +292,9 @@ func reportStoreBackup(a *term.App, path string, check bool) error {
 	}
 	_, err = fmt.Fprintf(a.Stdout, "%s%s: a store file with %s at instance %d\nrestorable: %v\n",
 		prefix, path, datafile.DescribeStoreKeys(s.Keys, s.Etcd), s.Instance, point)
+	if !check {
+		fmt.Fprintln(a.Stderr, uncheckedHint)
+	}
 	return err
 }
 
