@@ -35,8 +35,9 @@
 //	sim          [Run], which combines the packages above
 //	replay       saved schedules, and shrinking of failing runs
 //	timeline     recording of a run for display
-//	page         rendering of a timeline as a web page
 //	steps        the faults and expectations of scenario files
+//	story        description of a run in plain words
+//	page         rendering of a timeline or a story as a web page
 //	scenario     scripted scenarios
 //	spectrace    export of runs as steps of the TLA+ specifications
 //	simtest      whole production nodes in virtual time, for the tests of applications and of the server

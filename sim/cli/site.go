@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -18,36 +19,43 @@ import (
 // siteCommand is the last step of .ci/site. The command is hidden because it cannot build a site by itself.
 func siteCommand() *cobra.Command {
 	var open bool
+	var projectURL string
 	var port uint16
 	cmd := &cobra.Command{
 		Use:    "site DIRECTORY",
-		Short:  "Add the page to a directory that contains simulator.wasm",
+		Short:  "Add the pages of the simulator to a site that contains simulator/simulator.wasm",
 		Hidden: true,
 		Args:   cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := writeSite(args[0]); err != nil || !open {
+			if err := writePages(filepath.Join(args[0], "simulator"), projectURL); err != nil || !open {
 				return err
 			}
 			return serveOnLoopback(cmd, port, http.FileServer(http.Dir(args[0])), true)
 		},
 	}
 	cmd.Flags().BoolVar(&open, "open", false, "serve the site on loopback, and open it in a browser")
+	cmd.Flags().StringVar(&projectURL, "project-url", "", "address of the repository, to which the pages link")
 	portFlag(cmd, &port)
 	return cmd
 }
 
-func writeSite(dir string) error {
+func writePages(dir, projectURL string) error {
 	if _, err := os.Stat(filepath.Join(dir, "simulator.wasm")); err != nil {
 		return fmt.Errorf("%w\n  next: make site", err)
 	}
-	index, err := whatif.ForSite(commit(), injectBugs).Page()
+	simulator := whatif.ForSite(commit(), injectBugs)
+	index, err := simulator.VisitorPage(projectURL)
 	if err != nil {
 		return err
 	}
-	if err := os.WriteFile(filepath.Join(dir, "worker.js"), page.WorkerScript(), 0o644); err != nil {
+	timeline, err := simulator.Page()
+	if err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(dir, "index.html"), index, 0o644)
+	return errors.Join(
+		os.WriteFile(filepath.Join(dir, "index.html"), index, 0o644),
+		os.WriteFile(filepath.Join(dir, "timeline.html"), timeline, 0o644),
+		os.WriteFile(filepath.Join(dir, "worker.js"), page.WorkerScript(), 0o644))
 }
 
 func openBrowser(errs io.Writer, address string) {

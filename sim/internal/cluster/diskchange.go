@@ -77,7 +77,8 @@ func (n *Node) applyConfigFile(c *core.Config) {
 	}
 	// All of the initial voters may have empty disks by now, so pin the cluster's identity to
 	// prevent a second bootstrap. The file is not edited after a recovery.
-	if w := n.W; w.Truth.Log.Newest().Seats != w.Opts.Voters() || w.Disaster.struck || w.Disaster.Active() {
+	w := n.W
+	if w.Truth.Log.Newest().Seats != w.Opts.Voters() || w.Disaster.struck || w.Disaster.Active() || w.Budget.Exceeded {
 		c.ClusterIncarnation = w.Truths[0].Log.Genesis.Cluster.String()
 	}
 }

@@ -1,5 +1,7 @@
 package page
 
+import "github.com/openvstorage/arakoon-go/sim/internal/story"
+
 // Editor holds the data for the controls with which a reader edits a run.
 type Editor struct {
 	Run       string `json:"run"`       // scenario or seed on the static site, and otherwise ""
@@ -9,11 +11,13 @@ type Editor struct {
 	Hash      string `json:"hash"`      // hash of the run, as the command line prints it
 	FaultsEnd int64  `json:"faultsEnd"` // time from which no fault can be added
 
-	Switches   []Switch    `json:"switches"`
-	Warnings   []string    `json:"warnings"`   // for example about faults that had no effect
-	Difference *Difference `json:"difference"` // nil if no edit has changed an event
-	Captions   []Caption   `json:"captions"`
-	Menu       []MenuItem  `json:"menu"` // nil unless the page belongs to the static site
+	Introduction string `json:"introduction"` // the first comment of a guided scenario, or ""
+
+	Switches   []Switch        `json:"switches"`
+	Warnings   []string        `json:"warnings"`   // for example about faults that had no effect
+	Difference *Difference     `json:"difference"` // nil if no edit has changed an event
+	Captions   []story.Caption `json:"captions"`
+	Menu       []MenuItem      `json:"menu"` // nil unless the page belongs to the static site
 }
 
 // A Switch is the checkbox of a fault or of an injected bug.
@@ -29,12 +33,6 @@ type Difference struct {
 	At  int64  `json:"at"`
 	Was string `json:"was"`
 	Now string `json:"now"`
-}
-
-// A Caption explains a guided scenario from time At until the next caption.
-type Caption struct {
-	At   int64  `json:"at"`
-	Text string `json:"text"`
 }
 
 // A MenuItem offers a guided scenario.

@@ -3,6 +3,7 @@
 // By default, the page shows the protocol messages and the state of each node, for developers of
 // the consensus core. If [Data.Program] is set, it shows the calls of a user's program instead.
 // If [Data.Editor] is set, it also animates the cluster and lets the reader edit the faults.
+// [RenderVisit] renders a simpler page for visitors of the static site.
 package page
 
 import (
@@ -77,10 +78,11 @@ func Render(data *Data, history string) ([]byte, error) {
 	if data.Editor != nil {
 		editor = asset("editor.html")
 		editorStyle = asset("editor.css")
-		editorScript = asset("cluster.js") + asset("editor.js")
+		editorScript = asset("simulate.js") + asset("cluster.js") + asset("editor.js")
 	}
 	parts := strings.NewReplacer("{{TITLE}}", html.EscapeString(data.Title), "{{DATA}}", string(text), "{{PICTURE}}", history,
-		"{{STYLE}}", asset("page.css"), "{{SCRIPT}}", asset("page.js"), "{{DRAW}}", asset("draw.js"), "{{MARKS}}", asset("marks.js"),
+		"{{STYLE}}", asset("colours.css")+asset("page.css"),
+		"{{SCRIPT}}", asset("page.js"), "{{DRAW}}", asset("draw.js"), "{{MARKS}}", asset("marks.js"),
 		"{{EDITOR}}", editor, "{{EDITOR_STYLE}}", editorStyle, "{{EDITOR_SCRIPT}}", editorScript,
 		"{{PROGRAM}}", asset("program.js"))
 	return []byte(parts.Replace(asset("page.html"))), nil

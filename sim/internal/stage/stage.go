@@ -110,6 +110,17 @@ func (s *Stage) Serving() *cluster.Node {
 	return holder
 }
 
+// NewestMaster returns the running node that considers itself master in the highest ballot, or nil if there is
+// none. Unlike Serving, it does not rely on the checks, so it also works after one has failed.
+func (s *Stage) NewestMaster() (newest *cluster.Node) {
+	for _, n := range s.Nodes {
+		if n.Leads() && (newest == nil || s.Status(newest).Ballot.Less(s.Status(n).Ballot)) {
+			newest = n
+		}
+	}
+	return newest
+}
+
 // Status returns the current status of the running node n.
 func (s *Stage) Status(n *cluster.Node) replica.Status { return n.Replica.Status(n.Clk.At(s.Now)) }
 

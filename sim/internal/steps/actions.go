@@ -57,6 +57,10 @@ var actions = []action{
 	{"promote NODES", instant, changeMembers(core.MemberOpPromote, config.FaultPromote)},
 	{"remove NODES", instant, changeMembers(core.MemberOpRemove, config.FaultRemove)},
 	{"replace NODES with NODES", instant, replaceMember},
+	{"set KEY to VALUE", notAFault, call},
+	{"set KEY to VALUE through NODES", notAFault, call},
+	{"get KEY", notAFault, call},
+	{"get KEY through NODES", notAFault, call},
 	{"write COUNT keys", notAFault, writeKeys},
 	{"start COUNT writers", notAFault, startWriters},
 	{"stop the writers", notAFault, stopWriters},
@@ -282,9 +286,14 @@ func damageDisk(t *task, n *cluster.Node) error {
 	}
 }
 
+// wipeDisk also wipes a disk that the cluster cannot spare. The cluster must then stop instead of recovering.
 func wipeDisk(t *task, n *cluster.Node) error {
-	if !t.stage.Budget.MayLoseDisk(n) {
-		return t.unsurvivable(n)
+	if budget := &t.stage.Budget; !budget.MayLoseDisk(n) {
+		if t.stage.Truth.Log.Prefix == 0 || t.stage.Nemesis.Swapped().Has(n.Seat) {
+			return t.unsurvivable(n)
+		}
+		t.note("  the cluster cannot survive the loss of %s, and must stop serving", n.Name())
+		budget.Exceeded = true
 	}
 	t.stage.Counts[config.FaultWipe]++
 	t.stage.Crash(n)

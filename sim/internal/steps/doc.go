@@ -12,6 +12,7 @@
 //	nodes.go                   parsing and resolving references to nodes
 //	run.go                     executing the steps
 //	workload.go                sending the requests
+//	client.go                  setting and getting named keys
 //	clocks.go                  stopping clocks, and making them drift or jump
 //	admin.go                   leadership transfers and membership changes
 //	progress.go                reporting the steps while they run

@@ -50,12 +50,16 @@ type Run struct {
 	Script
 	Outcomes []Outcome // one for each step
 	Notes    []Note    // the progress so far, oldest first
+	Calls    []*Call   // the calls of the steps "set" and "get", in the order in which they began
+	// Aftermath is the number of lease periods for which a scenario keeps its faults after its last step.
+	Aftermath int
 	// OnNote, if not nil, is called with each note as soon as it is made.
 	OnNote func(Note)
 
 	stage     *stage.Stage
 	names     map[string]core.SeatSet // never iterated, so map order cannot affect a run
 	scheduled int                     // number of pending events that the steps must wait for
+	busyAt    int64                   // time of the latest event of a step
 	waits     []*wait
 	faults    []*lastingFault
 	writers   []*stage.Writer
@@ -132,7 +136,8 @@ func (r *Run) AfterEvent() {
 
 // Prolongs implements cluster.Director.
 func (r *Run) Prolongs() bool {
-	return r.Scenario != "" && r.scheduled+len(r.waits) > 0 && r.stage.Now < r.horizon()
+	busy := r.scheduled+len(r.waits) > 0 || r.Aftermath > 0 && r.stage.Now < r.busyAt+int64(r.leases(r.Aftermath))
+	return r.Scenario != "" && busy && r.stage.Now < r.horizon()
 }
 
 // Healing implements cluster.Director.
@@ -179,6 +184,7 @@ func (r *Run) after(d time.Duration, f func()) {
 	r.scheduled++
 	r.stage.Push(cluster.Event{At: r.stage.Now + int64(d), Kind: cluster.EvScript, Run: func() {
 		r.scheduled--
+		r.busyAt = r.stage.Now
 		f()
 	}})
 }

@@ -17,12 +17,13 @@ import (
 
 // arguments holds the values of the placeholders of one phrase.
 type arguments struct {
-	selectors []selector // one for each NODES
-	time      time.Duration
-	count     int
-	ppm       int              // the value of PERCENT, in parts per million
-	message   core.MessageKind // 0 if the phrase has no MESSAGE
-	name      string
+	selectors  []selector // one for each NODES
+	time       time.Duration
+	count      int
+	ppm        int              // the value of PERCENT, in parts per million
+	message    core.MessageKind // 0 if the phrase has no MESSAGE
+	name       string
+	key, value string // the values of KEY and VALUE
 }
 
 const (
@@ -33,6 +34,7 @@ const (
 var (
 	placeholderWord = regexp.MustCompile(`^[A-Z]+$`)
 	validName       = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]*$`)
+	validWord       = regexp.MustCompile(`^[\pL\pN_./-]{1,24}$`)
 	errNoMatch      = errors.New("no template matches")
 )
 
@@ -120,10 +122,21 @@ func (p *parser) argument(args *arguments, b binding) (err error) {
 			return fmt.Errorf(`invalid name %q: expected one word that is not a node, such as "old"`, b.text)
 		}
 		args.name = b.text
+	case "KEY":
+		args.key, err = parseWord("key", b.text)
+	case "VALUE":
+		args.value, err = parseWord("value", b.text)
 	default:
 		panic("sim: unknown placeholder " + b.placeholder)
 	}
 	return err
+}
+
+func parseWord(kind, text string) (string, error) {
+	if !validWord.MatchString(text) {
+		return "", fmt.Errorf("invalid %s %q: expected one word of at most 24 letters and digits", kind, text)
+	}
+	return text, nil
 }
 
 // Messages returns the values of the placeholder MESSAGE.

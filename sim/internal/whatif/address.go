@@ -11,7 +11,7 @@ import (
 // An address is the parsed fragment of the page's URL, such as "run=election&add=at 2s: kill n1 for 1s".
 // Anybody can write one and send the link to a reader.
 type address struct {
-	run   string   // guided scenario or seed, or "" for the default run
+	run   string   // seed, name or text of a scenario, or "" for the default run
 	add   []string // steps to append
 	clear []string // IDs of the switches that are off
 }
@@ -19,8 +19,9 @@ type address struct {
 // maxEdits is the number of faults that an address may add, and also the number that it may clear.
 const maxEdits = 100
 
-// addable matches the steps that the page's buttons produce. An address may contain nothing else, because
-// options and workloads can make a single event arbitrarily expensive.
+// addable matches the steps that the page's buttons produce. An edit may contain nothing else, because
+// options and workloads can make a single event arbitrarily expensive. Only the static site accepts the text of
+// a scenario, because its page ends the simulator after a timeout.
 var addable = regexp.MustCompile(`^at [0-9.]{1,12}s: (when there is a master: )?` +
 	`(kill|partition|pause|(slow|damage|wipe) the disk of) (n[0-9]|the master)( for ([0-9]{1,3}m|1?[0-9])s)?$`)
 

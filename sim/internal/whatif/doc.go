@@ -10,5 +10,6 @@
 //	original.go   applying the edits, which produces the text of a schedule
 //	simulator.go  parsing and running that text
 //	describe.go   converting the result for the page
-//	tour.go       reading the guided scenarios of the static site
+//	tour.go       reading the scenarios of the static site
+//	visit.go      running a scenario for the visitor's page of that site
 package whatif

@@ -20,7 +20,8 @@ type original struct {
 	rec      replay.Recording
 	faults   []replay.Fault  // the faults that consist of decisions
 	outcomes []steps.Outcome // one for each step
-	captions []page.Caption
+
+	introduction string // the first comment of a guided scenario
 
 	// faultsEnd is the end of the fault injection phase. A later fault would prolong that phase, and so would
 	// change the events before the fault.

@@ -10,6 +10,7 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/page"
 	"github.com/openvstorage/arakoon-go/sim/internal/replay"
+	"github.com/openvstorage/arakoon-go/sim/internal/story"
 	"github.com/openvstorage/arakoon-go/sim/internal/timeline"
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 )
@@ -46,13 +47,15 @@ const savedFile = "what-if.scenario"
 type request struct {
 	Address  string `json:"address"`
 	Previous string `json:"previous"` // the run that the page shows until the response arrives
+	Visitor  bool   `json:"visitor"`  // whether the visitor's page sends the request
 }
 
-// A response has either the arguments of [page.Render] or an error.
+// A response has either the arguments of [page.Render], or a visit, or an error.
 type response struct {
-	Data    *page.Data `json:"data"`
-	History string     `json:"history"`
-	Error   string     `json:"error,omitempty"`
+	Data    *page.Data  `json:"data"`
+	History string      `json:"history"`
+	Visit   *page.Visit `json:"visit,omitempty"`
+	Error   string      `json:"error,omitempty"`
 }
 
 // Page returns the HTML page with the default run.
@@ -62,7 +65,7 @@ func (s *Simulator) Page() ([]byte, error) {
 		return nil, err
 	}
 	if s.Original == nil {
-		if r.Data.Editor.Menu, err = tourMenu(); err != nil {
+		if r.Data.Editor.Menu, err = menuOf(tour); err != nil {
 			return nil, err
 		}
 	}
@@ -89,6 +92,10 @@ func (s *Simulator) handle(requestJSON []byte) (response, error) {
 	var req request
 	if err := json.Unmarshal(requestJSON, &req); err != nil {
 		return response{}, err
+	}
+	if req.Visitor && s.Original == nil {
+		visit, err := s.visit(req.Address)
+		return response{Visit: visit}, err
 	}
 	a, err := s.parse(req.Address)
 	if err != nil {
@@ -147,7 +154,8 @@ func (s *Simulator) simulate(fragment string) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	t := timeline.Watch(w)
+	narrator := story.Watch(w)
+	t := narrator.Timeline
 	result, err := s.run(w)
 	if err != nil {
 		return response{}, err
@@ -161,9 +169,9 @@ func (s *Simulator) simulate(fragment string) (response, error) {
 		lost = s.original.excuse(&rec, &result)
 		editor.Schedule = rec.Text()
 		parsed.Optional = rec.Optional
-	} else {
-		editor.Captions = s.original.captions
 	}
+	editor.Introduction = s.original.introduction
+	editor.Captions = narrator.Story().Captions
 	editor.Warnings = parsed.Unapplied(&result)
 	incomplete := len(editor.Warnings) > 0
 	if len(lost) > 0 {
@@ -215,7 +223,7 @@ func (s *Simulator) loadOriginal(run string) (err error) {
 	}
 	s.original = newOriginal(run, source.Recording, &result)
 	s.original.faultsEnd = w.End()
-	s.original.captions = source.captions
+	s.original.introduction = source.introduction
 	return nil
 }
 
@@ -230,11 +238,15 @@ func (s *Simulator) world(rec *replay.Recording) (*cluster.World, error) {
 	return w, nil
 }
 
-// run returns an error if the run is cut short, because its checks then prove nothing.
 func (s *Simulator) run(w *cluster.World) (cluster.Result, error) {
 	result := s.Run(w)
-	if w.Limit > 0 && result.Stats.Events >= w.Limit {
-		return result, fmt.Errorf("it has more than %d events. Use arakoon-sim show --serve for long runs", w.Limit)
+	return result, checkLength(w)
+}
+
+// checkLength returns an error if a run was cut short, because its checks then prove nothing.
+func checkLength(w *cluster.World) error {
+	if w.Limit > 0 && w.Stats.Events >= w.Limit {
+		return fmt.Errorf("it has more than %d events. Use arakoon-sim show --serve for long runs", w.Limit)
 	}
-	return result, nil
+	return nil
 }

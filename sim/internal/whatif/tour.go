@@ -2,12 +2,12 @@ package whatif
 
 import (
 	"embed"
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
@@ -18,11 +18,17 @@ import (
 //go:embed tour
 var tourFiles embed.FS
 
-// tour lists the guided scenarios in the order of the menus. The site opens with the first one.
-var tour = []string{
-	"election", "lost-disk", "paused-master", "power-loss", "healthy",
-	"vote-before-sync", "election-one-short", "read-without-lease", "restart-commits", "test-and-set-blind", "no-catch-up",
-}
+// These are the scenarios of the two pages, in the order of their menus. Each page opens with its first one.
+var (
+	stories = []string{
+		"start", "master-crashes", "master-cut-off", "disk-lost", "majority-destroyed",
+		"one-copy", "unsynced-vote", "deposed-reader",
+	}
+	tour = []string{
+		"election", "lost-disk", "paused-master", "power-loss", "healthy", "vote-before-sync",
+		"election-one-short", "read-without-lease", "restart-commits", "test-and-set-blind", "no-catch-up",
+	}
+)
 
 // These commands run a file that was saved on the static site.
 const (
@@ -39,42 +45,48 @@ func ForSite(commit string, inject func(bugs string) error) *Simulator {
 	return &Simulator{Name: "Arakoon simulator", Commit: commit, Command: siteCommand, Inject: inject, Run: run}
 }
 
-// A siteRun is a guided scenario or a seed.
+// A siteRun is a scenario or a seed.
 type siteRun struct {
 	replay.Recording
-	captions []page.Caption
+	text         string // the scenario file, or "" for a seed
+	introduction string // the first comment of that file, or ""
 }
 
-// captionComment matches a comment such as "# 1.5s: The master crashes.", which continues on indented lines.
-var captionComment = regexp.MustCompile(`(?m)^# ([0-9.]+s): (.*(?:\n#   .*)*)`)
+// firstComment matches consecutive lines that contain only a comment.
+var firstComment = regexp.MustCompile(`(?m)(^# .*\n)+`)
 
-func loadSiteRun(name string) (siteRun, error) {
+var errNoScenario = errors.New(`a scenario needs a first line such as "scenario my test", and at least one step`)
+
+// loadSiteRun returns the run that an address names. name is a seed, the name of a scenario of the menus, or
+// the text of a scenario.
+func loadSiteRun(name string) (run siteRun, err error) {
 	if seed, err := strconv.ParseUint(name, 10, 64); err == nil {
 		return siteRun{Recording: replay.Recording{Seed: seed, Options: config.Swarm(seed), Random: true}}, nil
 	}
-	if !slices.Contains(tour, name) {
-		return siteRun{}, fmt.Errorf("%.80q is neither a seed nor a scenario. Select a scenario from the menu", name)
-	}
-	file := "tour/" + name + ".scenario"
-	text, err := tourFiles.ReadFile(file)
-	if err != nil {
-		return siteRun{}, err
-	}
-	var run siteRun
-	for _, match := range captionComment.FindAllStringSubmatch(string(text), -1) {
-		at, err := time.ParseDuration(match[1])
+	switch {
+	case strings.Contains(name, "\n"):
+		run.text = name
+	case slices.Contains(tour, name) || slices.Contains(stories, name):
+		text, err := tourFiles.ReadFile("tour/" + name + ".scenario")
 		if err != nil {
-			return siteRun{}, fmt.Errorf("%s: %w", file, err)
+			return run, err
 		}
-		run.captions = append(run.captions, page.Caption{At: int64(at), Text: strings.ReplaceAll(match[2], "\n#  ", "")})
+		run.text = string(text)
+	default:
+		return run, fmt.Errorf("%.80q is neither a seed nor a scenario. Select a scenario from the menu", name)
 	}
-	run.Recording, err = replay.ParseRecording(file, string(text))
+	comment := strings.ReplaceAll("\n"+firstComment.FindString(run.text), "\n# ", " ")
+	run.introduction = strings.TrimSpace(comment)
+	run.Recording, err = replay.ParseRecording("scenario", run.text)
+	if err == nil && (run.Scenario == "" || len(run.Steps) == 0) {
+		err = errNoScenario
+	}
 	return run, err
 }
 
-func tourMenu() ([]page.MenuItem, error) {
+func menuOf(names []string) ([]page.MenuItem, error) {
 	var menu []page.MenuItem
-	for _, name := range tour {
+	for _, name := range names {
 		run, err := loadSiteRun(name)
 		if err != nil {
 			return nil, err

@@ -2,14 +2,12 @@
 // edits. Each control only changes that address, and package whatif turns the address into a new run.
 // An address can come from anybody, so its parts are only ever inserted into the page as text.
 
-const WORKER_TIMEOUT = 120; // seconds, including the download of the simulator
 const LEASE_WIDTH = 190; // pixels of the timeline for one lease period when a run opens
 const MAX_CHECKBOXES = 200; // number of faults that are listed until the reader asks for all
 
 const menu = D.editor.menu; // null unless this is the static site
 let shownAddress = ""; // address of the run in D
 let simulating = false;
-let worker = null;
 
 const currentAddress = () => location.hash.slice(1);
 const shortSeconds = t => (Math.floor(t / 1e6) / 1e3).toFixed(3);
@@ -20,30 +18,6 @@ async function askServer(request) {
   });
   if (!response.ok) throw new Error(await response.text());
   return response.text();
-}
-
-// askWorker runs the simulator in a Web Worker, so that a long run cannot freeze the page.
-async function askWorker(request) {
-  if (location.protocol === "file:") {
-    throw new Error("Browsers do not load WebAssembly from files. Serve this directory with any web server.");
-  }
-  worker ??= new Worker("worker.js");
-  let timer;
-  try {
-    return await new Promise((resolve, reject) => {
-      const fail = reason => reject(new Error(`The simulator failed: ${reason}. Try again, or select another run.`));
-      timer = setTimeout(fail, WORKER_TIMEOUT * 1000, `no result after ${WORKER_TIMEOUT} s`);
-      worker.onerror = event => fail(event.message ?? "worker.js could not be loaded");
-      worker.onmessage = ({ data }) => data.response ? resolve(data.response) : fail(data.failure);
-      worker.postMessage(request);
-    });
-  } catch (error) {
-    worker.terminate();
-    worker = null;
-    throw error;
-  } finally {
-    clearTimeout(timer);
-  }
 }
 
 // followAddress shows the run that the address names. After an error, the page keeps the previous run
@@ -140,6 +114,7 @@ function fillEditor() {
     if (select.selectedIndex < 0) select.selectedIndex = 0;
   }
   $("seed").value = /^\d+$/.test(D.editor.run) ? D.editor.run : "";
+  $("introduction").textContent = D.editor.introduction;
   $("hash").textContent = D.editor.hash;
   $("reset").disabled = !D.editor.edited;
   $("share").textContent = "Copy link";
@@ -193,6 +168,14 @@ function fillDifference() {
   $("difference").append(element("code", "was: " + difference.was), element("code", "now: " + difference.now));
 }
 
+// captionAtCursor returns the latest captions, of which several can belong to one moment.
+function captionAtCursor() {
+  const { captions } = D.editor;
+  const latest = captions.findLast(caption => caption.at <= view.cursor);
+  if (!latest) return "The nodes start with empty disks, and look for each other.";
+  return captions.filter(caption => caption.at === latest.at).map(caption => caption.text).join(" ");
+}
+
 // followCursorInEditor updates everything in the editor that depends on the cursor.
 function followCursorInEditor() {
   const lastMoment = D.editor.faultsEnd;
@@ -201,7 +184,7 @@ function followCursorInEditor() {
   $("position").value = $("slider").value;
   $("actions").disabled = tooLate;
   $("too-late").textContent = tooLate ? `Move the cursor before ${shortSeconds(lastMoment)} s, when faults end.` : "";
-  $("caption").textContent = D.editor.captions?.findLast(caption => caption.at <= view.cursor)?.text ?? "";
+  $("caption").textContent = captionAtCursor();
   drawCluster();
 }
 
@@ -236,10 +219,7 @@ function setUpMenu() {
     event.preventDefault();
     selectRun($("seed").value || Math.ceil(Math.random() * 1e6));
   };
-  if (location.protocol === "file:") return;
-  // The page includes its first run, and plays that run while the simulator loads.
-  worker = new Worker("worker.js");
-  worker.onerror = () => { worker = null; }; // the first edit tries again and reports the error
+  startWorker();
 }
 
 function setUpEditor() {
