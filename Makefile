@@ -59,7 +59,8 @@ sim: ## Simulate clusters with new seeds for two minutes, or run another command
 	@mkdir -p sim-out
 	@bin/arakoon-sim $(or $(ARGS),fuzz --for 2m --jobs $(JOBS))
 
-site: ## Build the simulator as WebAssembly into bin/site, and open it in a browser (ARGS="--port 8000")
+site: ## Build the documentation and the simulator into bin/site, and open them in a browser (ARGS="--port 8000")
+	@rm -rf bin/site
 	@.ci/site bin/site --open $(ARGS)
 
 explore: ## Check every reachable state of small clusters (SUITE=members: while a voter is replaced)

@@ -60,6 +60,7 @@ var thirdParty = []struct{ dir, module, reason string }{
 	{"cmd/internal/ocaml/ocamltest", "github.com/dsnet/compress", "the standard library can read bzip2 but cannot write it"},
 	{"cmd/internal/changelist", "github.com/tidwall/btree", "sorting the keys that an undo restores"},
 	{"cmd/internal/ocamlimport", "github.com/tidwall/btree", "sorting changes before they are written to the scratch file"},
+	{"cmd/tools/site", "golang.org/x/net/html", "rewriting and checking the links of the site"},
 	{releaseTools, "github.com/google/go-containerregistry", "building the container image, in a separate module"},
 }
 
