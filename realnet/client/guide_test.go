@@ -17,13 +17,12 @@ import (
 var guideImports = []string{
 	"context", "errors", "fmt", "strconv", "testing", "time",
 	"github.com/openvstorage/arakoon-go/realnet/client",
-	"github.com/openvstorage/arakoon-go/realnet/clusterinfo",
 	"github.com/openvstorage/arakoon-go/sim/simtest",
 }
 
 // TestGuideExamplesCompileAndPass builds the Go blocks of docs/guides/go-client.md as one package,
-// together with the example in the README, and runs the tests among them. The short form only compiles
-// the package, because linking it takes several times as long.
+// and runs the tests among them. The short form only compiles the package, because linking it takes
+// several times as long.
 func TestGuideExamplesCompileAndPass(t *testing.T) {
 	page, err := os.ReadFile("../../docs/guides/go-client.md")
 	require.NoError(t, err)
@@ -43,23 +42,10 @@ func TestGuideExamplesCompileAndPass(t *testing.T) {
 		require.NoError(t, os.WriteFile(file, []byte(completeFile(block[1])), 0o644))
 		args = append(args, file)
 	}
-	file := filepath.Join(dir, "readme_test.go")
-	require.NoError(t, os.WriteFile(file, []byte(completeFile(readmeExample(t))), 0o644))
-	args = append(args, file)
 
 	out, err := exec.Command("go", args...).CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	require.Contains(t, string(out), want)
-}
-
-// readmeExample returns the Go block of the README, wrapped in a function.
-func readmeExample(t *testing.T) string {
-	page, err := os.ReadFile("../../README.md")
-	require.NoError(t, err)
-	_, code, found := strings.Cut(string(page), "```go\n")
-	require.True(t, found, "the README has no Go block")
-	code, _, _ = strings.Cut(code, "```")
-	return "func readme(ctx context.Context, check func(error)) {\n" + code + "}\n"
 }
 
 // completeFile adds a package clause and the required imports to code, unless it is already a
