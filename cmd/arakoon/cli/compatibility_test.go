@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -96,9 +97,6 @@ const compatibilityHead = `# Compatibility
 
 <!-- Generated from cmd/arakoon/cli/compatibility_test.go, compatibility_data_test.go and the option tables. To update: go test ./cmd/arakoon/cli -run Page -rewrite -->
 
-This page lists the [programs for etcd](#etcd-programs) that have been run against Arakoon, and the differences from
-[the OCaml Arakoon](#the-ocaml-arakoon).
-
 ## etcd programs
 
 The end-to-end tests install the following programs and run them without changes. A program that is not on this page may
@@ -133,13 +131,13 @@ This section lists every configuration option, command-line option, signal, exit
 statistic of Arakoon 1.9.25, the OCaml implementation, and describes how this implementation handles it.
 Each has one of three statuses:
 
-* **same**: Existing scripts work unchanged. The table names the test that verifies this.
+* **same**: Existing scripts work unchanged. The table names the tests that verify this.
 * **safer**: The feature is accepted, but behaves differently than in the OCaml Arakoon. The table gives the reason.
 * **refused**: The feature is not supported, and using it produces an error. An unsupported configuration option
   causes only a warning, and the node still starts.
 
 Data files have the same names and locations as in the OCaml Arakoon but use different formats, so existing
-data must be [imported](../guides/migration.md).
+data must be [imported](../guides/migration.md). Tools that parse log files must use ` + "`--dump-tlog`" + ` instead.
 `
 
 var compatibilityKinds = []struct{ kind, title string }{
@@ -153,12 +151,16 @@ func compatibilityPage(t *testing.T, names map[string][]string) string {
 	total := map[verdict]int{}
 	for _, k := range compatibilityKinds {
 		count := map[verdict]int{}
-		tables += fmt.Sprintf("\n### %s\n\n| Name | Status | Test or explanation |\n|---|---|---|\n", k.title)
+		var rows []compatibilityEntry
 		for _, name := range names[k.kind] {
 			j := lookupEntry(t, k.kind, name)
 			count[j.verdict]++
 			total[j.verdict]++
-			tables += fmt.Sprintf("| `%s` | %s | %s |\n", name, j.verdict, j.text)
+			rows = addToRows(rows, compatibilityEntry{name, j.verdict, j.text})
+		}
+		tables += fmt.Sprintf("\n### %s\n\n| Names | Status | Test or explanation |\n|---|---|---|\n", k.title)
+		for _, row := range rows {
+			tables += fmt.Sprintf("| %s | %s | %s |\n", row.quotedNames(), row.verdict, row.text)
 		}
 		summary += fmt.Sprintf("| %s | %d | %d | %d |\n", k.title, count[same], count[safer], count[refused])
 	}
@@ -166,18 +168,67 @@ func compatibilityPage(t *testing.T, names map[string][]string) string {
 	return compatibilityHead + summary + tables + systemTestsTable(t, names["system"])
 }
 
+// onlyTests matches a text that names tests and explains nothing.
+var onlyTests = regexp.MustCompile(`^Test\w+(, Test\w+)*$`)
+
+// addToRows adds entry to the row that has the same verdict and text, or appends a new row. All entries
+// without an explanation share one row, which lists their tests.
+func addToRows(rows []compatibilityEntry, entry compatibilityEntry) []compatibilityEntry {
+	for i, row := range rows {
+		unexplained := onlyTests.MatchString(row.text) && onlyTests.MatchString(entry.text)
+		if row.verdict != entry.verdict || (row.text != entry.text && !unexplained) {
+			continue
+		}
+		rows[i].names += " " + entry.names
+		if unexplained {
+			tests := strings.Split(row.text+", "+entry.text, ", ")
+			slices.Sort(tests)
+			rows[i].text = strings.Join(slices.Compact(tests), ", ")
+		}
+		return rows
+	}
+	return append(rows, entry)
+}
+
+func (e compatibilityEntry) quotedNames() string {
+	return "`" + strings.Join(strings.Fields(e.names), "`, `") + "`"
+}
+
+const systemTestsHead = `
+### System tests of the OCaml Arakoon
+
+The OCaml Arakoon has %d system tests, which are not run. Of these, %d do not involve a server, and %d are
+[covered](../../cmd/arakoon/cli/compatibility_data_test.go) at a smaller scale by the simulator and these tests:
+%s.
+
+The other %d are not applicable, because this implementation deliberately behaves differently:
+
+| Tests | Difference |
+|---|---|
+`
+
+var testName = regexp.MustCompile(`\bTest[A-Z]\w*`)
+
+// systemTestsTable returns the section on the system tests. It names the equivalent tests, so that
+// cmd/tools/archcheck verifies that they exist.
 func systemTestsTable(t *testing.T, tests []string) string {
 	count := map[verdict]int{}
 	for _, name := range tests {
 		count[lookupEntry(t, "system", name).verdict]++
 	}
-	text := fmt.Sprintf("\n### System tests of the OCaml Arakoon\n\nThe OCaml Arakoon has %d system tests. Of these, %d are covered by an equivalent test at a smaller scale,\n%d do not involve a server, and %d are not applicable because this implementation deliberately behaves differently.\n"+
-		"The original tests are not run. Tests that parse log files directly would have to use `--dump-tlog` instead.\n\n| Tests | Status | Equivalent test or explanation |\n|---|---|---|\n",
-		len(tests), count[done], count[noServer], count[notWanted])
+	var equivalents []string
+	var rows strings.Builder
 	for _, j := range compatibilityEntries["system"] {
-		text += fmt.Sprintf("| %s | %s | %s |\n", "`"+strings.Join(strings.Fields(j.names), "`, `")+"`", j.verdict, j.text)
+		if j.verdict == done {
+			equivalents = append(equivalents, testName.FindAllString(j.text, -1)...)
+		}
+		if j.verdict == notWanted {
+			fmt.Fprintf(&rows, "| %s | %s |\n", j.quotedNames(), j.text)
+		}
 	}
-	return text
+	slices.Sort(equivalents)
+	list := strings.Join(slices.Compact(equivalents), ",\n")
+	return fmt.Sprintf(systemTestsHead, len(tests), count[noServer], count[done], list, count[notWanted]) + rows.String()
 }
 
 // TestCompatibilityPageIsCompleteAndCurrent requires exactly one verdict for each name of the OCaml
