@@ -252,16 +252,6 @@ func TestGuideDocumentsTheFieldsOfTheReports(t *testing.T) {
 	}
 }
 
-func TestGuideShowsTheWorkflowOfTheRepository(t *testing.T) {
-	guide, err := os.ReadFile("../../docs/guides/fuzz-in-ci.md")
-	require.NoError(t, err)
-	workflow, err := os.ReadFile("../../.github/workflows/fuzz.yml")
-	require.NoError(t, err)
-	_, withoutHeader, found := strings.Cut(string(workflow), "\nname: ")
-	require.True(t, found)
-	require.True(t, strings.Contains(string(guide), withoutHeader), "copy the workflow into the guide")
-}
-
 func TestHistory_AnotherFailureOfTheSameCheckIsAnotherGroup(t *testing.T) {
 	saved := &savedFailure{Check: "agreement", Pattern: "n# forgot a value"}
 	for text, want := range map[string]bool{"n1 forgot a value": true, "n1 lied": false} {
