@@ -14,7 +14,7 @@ import (
 // Options holds the parameters of one run. Together with the seed, they determine the run
 // completely. Probabilities are in parts per million (ppm), and durations are in simulated time.
 // [Fields] maps each field to its name in the text form. The comments on the fields are the source of
-// the list of options in docs/internals/simulator.md.
+// the list of options in docs/reference/simulator-options.md.
 type Options struct {
 	Nodes  int           // number of nodes, including learners
 	Lease  time.Duration // lease period of the nodes
@@ -348,7 +348,7 @@ func FaultFree() Options {
 // field describes how one option is formatted, parsed and validated.
 type field struct {
 	Name   string
-	Values string // the valid values, for the manual
+	Values string // the valid values, for the reference
 	Print  func(*Options) string
 	Parse  func(*Options, string) error
 }
@@ -661,5 +661,5 @@ func unknownOption(name string) error {
 	if similar != nil {
 		hint = fmt.Sprintf(" (did you mean %s?)", strings.Join(similar, " or "))
 	}
-	return fmt.Errorf("sim: unknown option %q%s: all options are listed in docs/internals/simulator.md#options", name, hint)
+	return fmt.Errorf("sim: unknown option %q%s: all options are listed in docs/reference/simulator-options.md", name, hint)
 }

@@ -24,7 +24,7 @@ func TestOptionErrors(t *testing.T) {
 		"faults=a+b":    `"a" is not one of crash+power`,
 		"lease=1":       "100ms to 1h",
 		"fifo=perhaps":  "true or false",
-		"speed=1":       `unknown option "speed": all options are listed in docs/internals/simulator.md#options`,
+		"speed=1":       `unknown option "speed": all options are listed in docs/reference/simulator-options.md`,
 		"crash=1":       `unknown option "crash" (did you mean job-crash or open-crash?)`,
 		"nodes=3, x=y":  `unknown option "x": `,
 		"rate=-5":       "from 0",

@@ -16,40 +16,79 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var rewrite = flag.Bool("rewrite", false, "rewrite the list of options in docs/internals/simulator.md from the code")
+var rewrite = flag.Bool("rewrite", false, "rewrite docs/reference/simulator-options.md from the code")
 
-// TestOptionsPageIsCurrent compares the end of docs/internals/simulator.md with the code.
+// pageHead is the hand-written start of the page. A tilde stands for a backquote.
+var pageHead = strings.ReplaceAll(`# Simulator options
+
+<!-- Generated from sim/internal/config. To update: go test ./sim/internal/config -run Page -rewrite -->
+
+~--options name=value,…~ overrides the options of a run of the [simulator](../internals/simulator.md), and the ~options~
+line of a schedule file has the same syntax. Each seed draws its own value for almost every option that you do not
+override. ~bin/arakoon-sim run 42 -v~ prints the values of one seed. The defaults below describe a run without faults.
+They apply to the options that a schedule file omits.
+
+## Options
+
+Durations are in simulated time. A set is ~none~ or a list of names joined by ~+~, such as ~n0+n3~ or ~crash+isolate~.
+For an option that is marked with †, zero selects the server's default, which a run never reaches.
+`, "~", "`")
+
+// TestOptionsPageIsCurrent compares docs/reference/simulator-options.md with the code.
 func TestOptionsPageIsCurrent(t *testing.T) {
-	const name = "../../../docs/internals/simulator.md"
-	const marker = "-run Page -rewrite -->\n"
+	const name = "../../../docs/reference/simulator-options.md"
+	want := pageHead + optionTables(t) + faultClassesTable()
+	if *rewrite {
+		require.NoError(t, os.WriteFile(name, []byte(want), 0o644))
+	}
 	text, err := os.ReadFile(name)
 	require.NoError(t, err)
-	manual, got, found := strings.Cut(string(text), marker)
-	require.True(t, found, "%s lacks the comment that precedes the generated text", name)
-	want := optionsTable(t) + faultClassesTable()
-	if *rewrite {
-		require.NoError(t, os.WriteFile(name, []byte(manual+marker+want), 0o644))
-		return
-	}
-	require.Equal(t, want, got, "run: go test ./sim/internal/config -run Page -rewrite")
+	require.Equal(t, want, string(text), "run: go test ./sim/internal/config -run Page -rewrite")
 }
 
-func optionsTable(t *testing.T) string {
+const probabilitiesHead = `
+## Probabilities
+
+These options are in parts per million (ppm), from 0 to 1000000. The default is 0 unless stated otherwise.
+
+| Option | Event |
+|---|---|
+`
+
+// The page states these phrases of the comments on Options only once.
+var (
+	probabilityThat  = regexp.MustCompile(`^(?:The p|P)robability that `)
+	unreachedDefault = regexp.MustCompile(` Zero selects the defaults?, which a run never (?:reaches|fills)\.`)
+)
+
+// optionTables returns the table of the general options, followed by the section on probabilities.
+func optionTables(t *testing.T) string {
 	meanings := optionMeanings(t)
 	defaults := FaultFree()
-	var b strings.Builder
-	b.WriteString("\n| Option | Values | Default | Meaning |\n|---|---|---|---|\n")
+	var general, probabilities strings.Builder
 	for _, f := range slices.SortedFunc(slices.Values(Fields), func(a, b field) int { return strings.Compare(a.Name, b.Name) }) {
+		meaning := meanings[f.Name]
 		require.NotEmpty(t, f.Values, "option %s does not describe its values", f.Name)
-		require.NotEmpty(t, meanings[f.Name], "option %s needs a comment on its field in Options", f.Name)
-		fmt.Fprintf(&b, "| `%s` | %s | `%s` | %s |\n", f.Name, f.Values, f.Print(&defaults), meanings[f.Name])
+		require.NotEmpty(t, meaning, "option %s needs a comment on its field in Options", f.Name)
+		value := f.Print(&defaults)
+		if f.Values != "ppm" {
+			meaning = unreachedDefault.ReplaceAllString(meaning, "†")
+			fmt.Fprintf(&general, "| `%s` | %s | `%s` | %s |\n", f.Name, f.Values, value, meaning)
+			continue
+		}
+		meaning = sentence(probabilityThat.ReplaceAllString(meaning, ""))
+		if value != "0" {
+			meaning += " The default is " + value + "."
+		}
+		fmt.Fprintf(&probabilities, "| `%s` | %s |\n", f.Name, meaning)
 	}
-	return b.String()
+	return "\n| Option | Values | Default | Meaning |\n|---|---|---|---|\n" + general.String() +
+		probabilitiesHead + probabilities.String()
 }
 
 func faultClassesTable() string {
 	var b strings.Builder
-	b.WriteString("\n### Fault classes\n\nThe option `faults` accepts these names:\n\n| Class | Fault |\n|---|---|\n")
+	b.WriteString("\n## Fault classes\n\nThe option `faults` accepts these names:\n\n| Class | Fault |\n|---|---|\n")
 	for f := range SlotFaults {
 		fmt.Fprintf(&b, "| `%s` | %s |\n", f, sentence(f.Class().Description))
 	}
@@ -123,7 +162,7 @@ var (
 	goReference  = regexp.MustCompile(` See \[\w+\]\.`)
 )
 
-// describeField turns the comment on a field into text for the manual. It removes the subject of the
+// describeField turns the comment on a field into text for the page. It removes the subject of the
 // first sentence and references to Go documentation, and replaces the identifiers in names.
 func describeField(goName, comment string, names map[string]string) string {
 	text := strings.TrimPrefix(comment, goName+" ")

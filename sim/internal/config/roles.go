@@ -119,7 +119,7 @@ func (o Options) Validate() error {
 	return nil
 }
 
-// A requirement is a rule of the manual about a combination of options.
+// A requirement is a documented rule about a combination of options.
 type requirement struct {
 	rule     string
 	violated bool
