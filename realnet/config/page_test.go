@@ -50,11 +50,10 @@ home = /var/lib/arakoon
 log_level = info
 ~~~
 
-The nodes listed in the configuration file bootstrap the cluster. After that, the members and their
-addresses are stored in the replicated log, which takes precedence. If a node's file disagrees with
-the log, the node reports the difference and starts anyway. Only the node's own address always comes
-from the file, and the node announces that address to its peers.
-See [Membership changes](../operations/membership.md).
+The nodes listed in the file bootstrap the cluster. After that, the
+[members in the replicated log](../operations/membership.md#how-membership-works) take precedence. If a node's file
+disagrees with the log, the node reports the difference and starts anyway. Only the node's own address always comes from
+the file, and the node announces that address to its peers.
 
 ## Syntax
 
@@ -87,12 +86,9 @@ settings.
 
 ## Options
 
-The Effect column has one of these values:
-
-* **honoured**: the server implements the option.
-* **ignored**: the server accepts the option for compatibility, but always behaves as stated in the
-  Description column. It logs a warning if the configured value asks for a different behaviour.
-* **tools only**: the server does not use the option, which is meant for clients or management scripts.
+The server accepts the *ignored* options for compatibility, but always behaves as their tables state. It logs a warning
+if the configured value asks for a different behaviour. Options for *tools only* are meant for clients or management
+scripts, and the server does not use them.
 
 Options in *italics* are new in this implementation, and the OCaml Arakoon ignores them.
 
@@ -110,14 +106,54 @@ func page() string {
 	var b strings.Builder
 	b.WriteString(pageHead)
 	for kind := range SectionKind(len(sectionKindNames)) {
-		fmt.Fprintf(&b, "\n### %s\n\n| Option | Type | Default | Effect | Description |\n|---|---|---|---|---|\n", heading(kind))
+		fmt.Fprintf(&b, "\n### %s\n", heading(kind))
+		var used, ignored []Option
 		for _, o := range Options {
-			if o.Section == kind {
-				b.WriteString(row(&o))
+			switch {
+			case o.Section != kind:
+			case o.Effect == Inert:
+				ignored = append(ignored, o)
+			default:
+				used = append(used, o)
 			}
 		}
+		writeUsedOptions(&b, used)
+		writeIgnoredOptions(&b, ignored)
 	}
 	return b.String()
+}
+
+func writeUsedOptions(b *strings.Builder, options []Option) {
+	if len(options) == 0 {
+		return
+	}
+	b.WriteString("\n| Option | Type | Default | Description |\n|---|---|---|---|\n")
+	for _, o := range options {
+		description := o.Description
+		if o.Effect != Honoured {
+			description = fmt.Sprintf("For %s. %s", o.Effect, description)
+		}
+		fmt.Fprintf(b, "| %s | %s | %s | %s |\n", formatKey(&o), o.Type, o.Default, description)
+	}
+}
+
+// writeIgnoredOptions writes one row for all options that have the same description.
+func writeIgnoredOptions(b *strings.Builder, options []Option) {
+	if len(options) == 0 {
+		return
+	}
+	var descriptions []string
+	keys := map[string][]string{} // by description
+	for _, o := range options {
+		if keys[o.Description] == nil {
+			descriptions = append(descriptions, o.Description)
+		}
+		keys[o.Description] = append(keys[o.Description], formatKey(&o))
+	}
+	b.WriteString("\n| Ignored option | Behaviour |\n|---|---|\n")
+	for _, description := range descriptions {
+		fmt.Fprintf(b, "| %s | %s |\n", strings.Join(keys[description], ", "), description)
+	}
 }
 
 func heading(p SectionKind) string {
@@ -134,12 +170,11 @@ func heading(p SectionKind) string {
 	panic("config: unknown kind of section")
 }
 
-func row(o *Option) string {
-	key := "`" + o.Key + "`"
+func formatKey(o *Option) string {
 	if o.Extension {
-		key = "*" + key + "*"
+		return "*`" + o.Key + "`*"
 	}
-	return fmt.Sprintf("| %s | %s | %s | %s | %s |\n", key, o.Type, o.Default, o.Effect, o.Description)
+	return "`" + o.Key + "`"
 }
 
 var sectionKindNames = [...]string{"[global]", "node section", "log section", "batch section", "[nursery]"}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -207,11 +208,20 @@ func (w commandWriter) writeDescription(c *cobra.Command) {
 	}
 }
 
-// writeExamples omits the examples if they show only the name of the command and JSON output.
+// plainExample matches an example that only fills in the arguments of the usage line, and perhaps asks for JSON.
+var plainExample = regexp.MustCompile(`^( [\w./:][\w./:-]*)*( (-o|--output) json)?\s*$`)
+
+// writeExamples omits the plain examples, unless the description refers to the examples.
 func (w commandWriter) writeExamples(c *cobra.Command) {
-	obvious := strings.NewReplacer(c.CommandPath(), "", "-o json", "", "--output json", "")
-	if strings.TrimSpace(obvious.Replace(c.Example)) != "" {
-		writeCodeBlock(w.b, "sh", c.Example)
+	var examples strings.Builder
+	for line := range strings.Lines(c.Example) {
+		args, ok := strings.CutPrefix(strings.TrimLeft(line, " "), c.CommandPath())
+		if !ok || !plainExample.MatchString(args) || strings.Contains(c.Long, "the examples") {
+			examples.WriteString(line)
+		}
+	}
+	if examples.Len() > 0 {
+		writeCodeBlock(w.b, "sh", examples.String())
 	}
 }
 
