@@ -86,8 +86,8 @@ settings.
 
 ## Options
 
-The server accepts the *ignored* options for compatibility, but always behaves as their tables state. It logs a warning
-if the configured value asks for a different behaviour. Options for *tools only* are meant for clients or management
+The server accepts the **ignored** options for compatibility, but always behaves as their tables state. It logs a warning
+if the configured value asks for a different behaviour. Options for **tools only** are meant for clients or management
 scripts, and the server does not use them.
 
 Options in *italics* are new in this implementation, and the OCaml Arakoon ignores them.
