@@ -158,22 +158,24 @@ func TestWhatIfSite(t *testing.T) {
 	require.NoError(t, err)
 	server := httptest.NewServer(http.FileServer(http.Dir(dir)))
 	defer server.Close()
-	site := server.URL + "/site/"
-	p.load(t, site)
+	root := server.URL + "/site/"
+	t.Run("documentation", func(t *testing.T) { testDocumentation(t, p.browser, root) })
+	t.Run("visitor", func(t *testing.T) { testVisitor(t, p.browser, root, p.artifacts) })
 
+	site := root + "simulator/timeline.html"
+	p.load(t, site)
 	t.Run("opens on a running cluster", func(t *testing.T) {
 		p.await(t, `document.querySelector(".card.master .committed") != null && $("play").textContent == "Pause"`, nil)
 		p.do(t, `pause(); moveTo(4.33e9)`)
 		p.checkLayouts(t, "election")
-		var height int
-		p.await(t, `document.querySelector("nav").offsetTop`, &height)
-		saveImage(t, p.artifacts, "simulator.png", p.screenshot(t, 0, desktop.width, height))
+
 	})
 	t.Run("edits can be saved and shared", func(t *testing.T) {
 		p.load(t, site+"#run=election") // waits until the simulator has started
 		p.clearAndAdd(t, 2500*time.Millisecond, 3*time.Second)
 		p.requireSavedFileReplays(t)
 		p.do(t, `moveTo(3.3e9)`)
+		require.NotEmpty(t, p.text(t, "caption"))
 		p.checkLayouts(t, "edited")
 		hash := p.text(t, "hash")
 		var link string

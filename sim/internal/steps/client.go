@@ -26,6 +26,9 @@ type Call struct {
 	Key   string
 	Value string // the value to write, or the value that was read. It is "" if the key was not found.
 
+	// Searches is true if the call began without a node to ask, because there was no master.
+	Searches bool
+
 	Began int64
 	Ended int64 // 0 while the call is in flight
 	// Result is the final result of the call. It is valid once Ended is set.
@@ -75,6 +78,7 @@ func call(t *task, o operands) error {
 		return errors.New("a request goes through one node. Write one step for each")
 	}
 	c := &Call{Write: o.value != "", Key: o.key, Value: o.value, Began: t.stage.Now, Result: Refused}
+	c.Searches = o.nodes == 0 && t.stage.NewestMaster() == nil
 	t.Calls = append(t.Calls, c)
 	t.attempt(c, o)
 	hasEnded := func() (bool, string) { return c.Ended > 0, "" }

@@ -66,11 +66,12 @@ func (n *Narrator) narrateNode(node *cluster.Node, before, now State) {
 	}
 }
 
-// ifMaster returns a further sentence about a fault if it has hit the master.
+// ifMaster returns a further sentence about the first fault that hits a master, and forgets that master.
 func (n *Narrator) ifMaster(node *cluster.Node) string {
 	if node != n.master {
 		return ""
 	}
+	n.master = nil
 	return " The others wait until its lease, the time for which it may lead, has expired."
 }
 
@@ -167,6 +168,9 @@ func (n *Narrator) narrateCalls() {
 
 func (n *Narrator) narrateRequest(c *steps.Call) {
 	target := config.NodeName(core.Seat(c.Attempts[0].Node))
+	if c.Searches {
+		target = "each node in turn"
+	}
 	if c.Write {
 		n.caption(Progress, "The client asks %s to write %s = %s.", target, c.Key, c.Value)
 	} else {

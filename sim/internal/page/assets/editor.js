@@ -219,7 +219,7 @@ function setUpMenu() {
     event.preventDefault();
     selectRun($("seed").value || Math.ceil(Math.random() * 1e6));
   };
-  startWorker();
+  startWorker("{}");
 }
 
 function setUpEditor() {

@@ -137,7 +137,7 @@ function setUpVisit() {
   addEventListener("resize", draw);
   addEventListener("hashchange", followAddress);
   showVisit(initial.visit);
-  startWorker();
+  startWorker(JSON.stringify({ visitor: true }));
   followAddress();
 }
 

@@ -12,18 +12,17 @@ async function startSimulator() {
     self.simulatorReady = resolve;
     go.run(instance);
   });
-  simulate("{}"); // compiles the code and caches the default run before the reader's first edit
 }
 
 const started = startSimulator();
 
-onmessage = async ({ data: request }) => {
+onmessage = async ({ data: { request, warmUp } }) => {
   try {
     await started;
     const response = simulate(request);
     if (!response) throw new Error("the Go program has exited");
-    postMessage({ response });
+    if (!warmUp) postMessage({ response });
   } catch (error) {
-    postMessage({ failure: error.message });
+    if (!warmUp) postMessage({ failure: error.message });
   }
 };
