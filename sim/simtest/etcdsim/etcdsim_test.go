@@ -26,7 +26,7 @@ var noRandomFaults = simtest.Config{Seeds: 1, Without: simtest.AllFaults, Config
 func TestSimtestAloneLinksNoGRPC(t *testing.T) {
 	packages, err := exec.CommandContext(t.Context(), "go", "list", "-deps", "..").Output()
 	require.NoError(t, err)
-	assert.Contains(t, string(packages), "arakoon-go/realnet/server\n")
+	assert.Contains(t, string(packages), "github.com/openvstorage/arakoon-go/realnet/server\n")
 	assert.NotContains(t, string(packages), "grpc")
 	assert.NotContains(t, string(packages), "go.etcd.io")
 }

@@ -320,7 +320,7 @@ func (w *world) awaitActors() {
 // serverGoroutines counts the goroutines of the nodes by the function that they run.
 func (w *world) serverGoroutines() map[string]int {
 	time.Sleep(leasePeriod / 10) // for the connections that were just closed
-	return w.host.Goroutines().ByOrigin("arakoon-go/realnet")
+	return w.host.Goroutines().ByOrigin("github.com/openvstorage/arakoon-go/realnet")
 }
 
 // checkLeaks requires that the nodes release all resources of clients, and return to the goroutines that they
