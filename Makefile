@@ -89,7 +89,7 @@ export AGAIN PART RUN SHORT STATUS SUITE
 
 ##@ Releases and continuous integration
 
-release: ## Build binaries, packages, images and the site into bin/release (CHECK=1 also installs and tests them, as root)
+release: ## Build binaries, packages, images, the chart and the site into bin/release (CHECK=1 also installs and tests them, as root)
 	@.ci/$(if $(filter 1,$(CHECK)),package,release)
 
 ci: ## Run everything that a change must pass
