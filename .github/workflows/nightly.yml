@@ -103,3 +103,19 @@ jobs:
           go-version-file: go.mod
       - run: make mutants
       - run: .ci/server-mutants
+
+  # Fails if this module, or the etcdctl of the image arakoon-etcd, calls code with a known vulnerability.
+  # It uses the same version of Go as release.yml, because the standard library is checked too.
+  govulncheck:
+    runs-on: ubuntu-latest
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-go@v5
+        with:
+          go-version: "1.26"
+          check-latest: true
+      - run: go install golang.org/x/vuln/cmd/govulncheck@v1.11.0
+      - run: govulncheck ./...
+      - if: ${{ !cancelled() }}
+        run: govulncheck -C cmd/e2e/etcd go.etcd.io/etcd/etcdctl/v3
