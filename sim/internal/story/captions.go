@@ -61,6 +61,9 @@ func (n *Narrator) narrateNode(node *cluster.Node, before, now State) {
 	case before.CutOff && !now.CutOff:
 		n.caption(Progress, "%s is connected again.", name)
 	}
+	if now.Status == NoVote && before.Status == NoVote && len(before.Data) == 0 && len(now.Data) > 0 {
+		n.caption(Progress, "%s copies data from another node. Only a majority can confirm that this copy is complete.", name)
+	}
 	if now.SlowDisk && !before.SlowDisk {
 		n.caption(Fault, "The disk of %s stalls, so new writes stay in memory.", name)
 	}
