@@ -97,10 +97,10 @@ func (v visitor) writeAndRead(t *testing.T) {
 }
 
 func (v visitor) destroyMajority(t *testing.T) {
-	v.act(t, "#n0 [value=kill]")
-	v.act(t, "#n0 [value^=wipe]")
-	v.act(t, "#n1 [value^=wipe]")
-	v.act(t, "#n0 [value=heal]")
+	v.simulate(t, func() { // the second click arrives while the first one is being simulated
+		v.press(t, "#n0 [value^=wipe]")
+		v.press(t, "#n1 [value^=wipe]")
+	})
 	require.Contains(t, v.text(t, "#captions"), "Arakoon stops safely")
 	v.act(t, "#read")
 	require.Contains(t, v.text(t, "#captions .latest"), "The read of fruit fails")

@@ -44,7 +44,15 @@ func (s Step) IsFault() bool { return s.action != nil && s.action.kind != notAFa
 // IsExpectation reports whether the step states an expectation.
 func (s Step) IsExpectation() bool { return s.expected != nil }
 
-func (s Step) sleeps() bool { return s.action != nil && s.action.template == waitTemplate }
+// Template returns the form of the step's action, such as "kill NODES", or "" if the step has no action.
+func (s Step) Template() string {
+	if s.action == nil {
+		return ""
+	}
+	return s.action.template
+}
+
+func (s Step) sleeps() bool { return s.Template() == waitTemplate }
 
 // Without returns a copy of all without the step at index k. If later steps depend on the time or the
 // trigger of that step, a step that does nothing takes its place.

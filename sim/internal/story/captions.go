@@ -41,8 +41,8 @@ func (n *Narrator) narrateNode(node *cluster.Node, before, now State) {
 	name := node.Name()
 	switch {
 	case before.joined && !now.joined:
-		n.caption(Fault, "%s loses its disk, and with it its data and its promises. It must not vote until the "+
-			"others have admitted it again.", name)
+		n.caption(Fault, "%s loses its disk, and with it its data and the record of its votes. It must not vote "+
+			"until the others have admitted it again.", name)
 	case now.Status == before.Status:
 	case now.Status == Down && now.joined:
 		n.caption(Fault, "%s crashes.%s", name, n.ifMaster(node))
@@ -111,14 +111,15 @@ func (n *Narrator) narrateCluster() {
 	}
 }
 
-// narrateElection describes the first request for votes of an election.
-func (n *Narrator) narrateElection(candidate core.Seat) {
-	if n.story.Start == 0 || n.electing || n.healed {
+// narrateElection describes the first request for votes of an election. A loser may still send requests after
+// another node has won.
+func (n *Narrator) narrateElection() {
+	if n.story.Start == 0 || n.electing || n.healed || n.servingMaster() != nil {
 		return
 	}
 	n.electing = true
 	n.master = nil
-	n.caption(Progress, "%s starts an election.", config.NodeName(candidate))
+	n.caption(Progress, "An election begins, in which several nodes may compete.")
 }
 
 func (n *Narrator) announceDestruction() {
@@ -153,6 +154,30 @@ func (n *Narrator) hasMajority() bool {
 		}
 		return works(centre) && core.Majority(voters).Met(reached)
 	})
+}
+
+// evidentSteps lists the first words of the steps that have no effect, or whose effect has its own captions.
+var evidentSteps = []string{
+	"set KEY", "get ", "kill ", "cut the power", "restart ", "pause ", "suspend ", "wipe ", "slow the disk", "heal ",
+	"partition ", "wait ", "let ",
+}
+
+// narrateSteps quotes each other action when it begins.
+func (n *Narrator) narrateSteps() {
+	run, ok := n.w.Director.(*steps.Run)
+	if !ok {
+		return
+	}
+	for k, step := range run.Steps {
+		if !run.Outcomes[k].Began || n.quoted[k] || step.IsExpectation() {
+			continue
+		}
+		n.quoted[k] = true
+		isEvident := func(words string) bool { return strings.HasPrefix(step.Template(), words) }
+		if step.Template() == "partition NODES from NODES" || !slices.ContainsFunc(evidentSteps, isEvident) {
+			n.caption(Progress, "The scenario continues with %q.", step.Text)
+		}
+	}
 }
 
 // narrateCalls describes the beginning and the end of each call.
@@ -235,7 +260,8 @@ func (n *Narrator) narrateRun() {
 		case f.Check == steps.Check:
 			n.caption(Check, "An expectation of the scenario has failed in %s", firstLine(f.Text))
 		case !slices.ContainsFunc(n.story.Captions, isHarm):
-			n.caption(Check, "One of the simulator's checks notices a broken rule. A test would already fail here.")
+			n.caption(Check, "The simulator's checks notice wrong behaviour before any client does, so a test would fail "+
+				"here. The expert's timeline has the details.")
 		}
 	}
 	if n.w.Healed && !n.w.InQuietPeriod {

@@ -40,7 +40,7 @@ func (n *Narrator) Message(what string, env *core.Envelope) {
 func (n *Narrator) labelOf(env *core.Envelope) label {
 	switch m := env.Msg.(type) {
 	case *core.Prepare:
-		n.narrateElection(env.From)
+		n.narrateElection()
 		return label{"election", "vote for me"}
 	case *core.Promise:
 		return label{"election", "yes"}

@@ -71,13 +71,14 @@ type Narrator struct {
 	healed      bool                        // the end of the faults has been announced
 	destroyed   bool                        // the loss of a majority of the disks has been announced
 	ended       []bool                      // for each call, whether its end has been announced
+	quoted      map[int]bool                // the steps that have begun, by index, and only used for lookups
 	labels      map[int]label               // by the index in Arrows, and only used for lookups
 	unconfirmed map[core.Seat]core.Instance // the write that each node is about to acknowledge, only used for lookups
 }
 
 // Watch attaches a new Narrator to w, which must be at time 0.
 func Watch(w *cluster.World) *Narrator {
-	n := &Narrator{Timeline: timeline.Watch(w), w: w, labels: map[int]label{}}
+	n := &Narrator{Timeline: timeline.Watch(w), w: w, quoted: map[int]bool{}, labels: map[int]label{}}
 	n.unconfirmed = map[core.Seat]core.Instance{}
 	n.story.Nodes = make([][]State, len(w.Nodes))
 	n.story.Captions = []Caption{}
@@ -98,6 +99,7 @@ func (n *Narrator) AfterEvent() {
 	if n.healed {
 		return
 	}
+	n.narrateSteps()
 	for k, node := range n.w.Nodes {
 		var before State
 		if states := n.story.Nodes[k]; len(states) > 0 {

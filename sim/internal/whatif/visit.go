@@ -3,7 +3,6 @@ package whatif
 import (
 	"cmp"
 	"errors"
-	"fmt"
 
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/page"
@@ -61,10 +60,8 @@ func (s *Simulator) visit(fragment string) (*page.Visit, error) {
 
 	visit := &page.Visit{Title: run.Scenario, Introduction: run.introduction, Bug: run.Inject, Scenario: run.text,
 		Story: narrator.Story(), Warnings: []string{}}
-	for k, o := range script.Outcomes {
-		if o.Began || w.Failure == nil {
-			visit.Warnings = append(visit.Warnings, problemOf(script.Steps[k], o)...)
-		}
+	for _, problem := range script.Incomplete() {
+		visit.Warnings = append(visit.Warnings, "Line "+problem+".")
 	}
 	if w.Done {
 		visit.Warnings = append(visit.Warnings, "The run has ended early, because a node or a check could not continue.")
@@ -82,11 +79,4 @@ func runUntilHealed(w *cluster.World) {
 		}
 		w.RunUntil(end)
 	}
-}
-
-func problemOf(step steps.Step, o steps.Outcome) []string {
-	if o.Unapplied == "" || o.Excused {
-		return nil
-	}
-	return []string{fmt.Sprintf("Line %d, %q, did not run: %s.", step.Line, step.Text, o.Unapplied)}
 }

@@ -134,12 +134,19 @@ func TestBadVisitIsRefused(t *testing.T) {
 		require.ErrorContains(t, err, want)
 	}
 	visit := visitOf(t, siteWithoutBugs(), "scenario x\noptions clients=0\nheal n1")
-	require.Equal(t, []string{`Line 3, "heal n1", did not run: n1 has no fault that can be healed.`}, visit.Warnings)
+	require.Equal(t, []string{`Line 3: "heal n1" did not run: n1 has no fault that can be healed.`}, visit.Warnings)
+}
+
+func TestTypedStepsAreNarrated(t *testing.T) {
+	visit := visitOf(t, siteWithoutBugs(), "scenario x\noptions clients=0\nwrite 3 keys\nkill n0 and n1\n"+
+		"expect a write succeeds within 1s")
+	require.Empty(t, visit.Warnings)
+	require.Regexp(t, `(?s)"write 3 keys".*n0 crashes.*has failed in line 5`, told(visit))
 }
 
 func TestVisitorPageLinksToTheProjectOnlyIfItHasAnAddress(t *testing.T) {
 	for address, want := range map[string]string{
-		"":                      "<span>Source code</span>",
+		"":                      "<span>Source code: not published yet</span>",
 		"https://example.com/a": `<a href="https://example.com/a">Source code</a>`,
 	} {
 		html, err := siteWithoutBugs().VisitorPage(address)

@@ -34,7 +34,7 @@ function setStory(next) {
 
 function createCards() {
   $("nodes").replaceChildren();
-  $("target").replaceChildren(new Option("the master", ""));
+  $("target").replaceChildren(new Option("master", ""));
   for (const n of story.nodes.keys()) {
     const card = $("node").content.firstElementChild.cloneNode(true);
     card.id = "n" + n;

@@ -2,32 +2,34 @@
 // holds a scenario or its name. Each click adds a step to that scenario, and the simulator runs it again
 // from the beginning. The events before the new step stay the same, because runs are deterministic.
 
+const CLICK_GAP = 20; // milliseconds of the run between the steps of clicks that arrive during a simulation
+
 const initial = JSON.parse($("data").textContent);
 let visit = null; // the run that the page shows
 let shownAddress = "";
 let simulating = false;
-let resumeAt = null; // the time of the step that a click has added, until its run is shown
+// edit holds the clicks whose run is not shown yet: the resulting scenario, and the times of their first and last
+// step in milliseconds.
+let edit = null;
 
 const currentAddress = () => location.hash.slice(1);
 const addressOf = run => new URLSearchParams({ run }).toString();
 
 // selectRun shows a scenario from its beginning. run is its name or its text.
 function selectRun(run) {
-  const address = addressOf(run);
-  if (address !== shownAddress) {
-    location.hash = address;
-    return;
-  }
-  showVisit(visit);
+  edit = null;
+  location.hash = addressOf(run);
+  if (currentAddress() === shownAddress) showVisit(visit);
 }
 
 // addStep continues the scenario with a step at the time of the cursor.
 function addStep(step) {
-  if (simulating || resumeAt !== null) return;
   pause();
-  const milliseconds = Math.floor(cursor / 1e6) + 1;
-  resumeAt = milliseconds * 1e6;
-  location.hash = addressOf(`${visit.scenario.trimEnd()}\nat ${(milliseconds / 1e3).toFixed(3)}s: ${step}\n`);
+  const at = edit ? edit.last + CLICK_GAP : Math.floor(cursor / 1e6) + 1;
+  const before = edit?.scenario ?? visit.scenario;
+  const scenario = `${before.trimEnd()}\nat ${(at / 1e3).toFixed(3)}s: ${step}\n`;
+  edit = { scenario, first: edit?.first ?? at, last: at };
+  location.hash = addressOf(scenario);
 }
 
 // followAddress shows the run that the address names. After an error, the page keeps the previous run
@@ -36,19 +38,20 @@ async function followAddress() {
   if (simulating || currentAddress() === shownAddress) return;
   const address = currentAddress();
   setSimulating(true);
-  try {
-    const response = JSON.parse(await askWorker(JSON.stringify({ address, visitor: true })));
-    if (response.error) throw new Error(response.error);
+  const response = await askWorker(JSON.stringify({ address, visitor: true }))
+    .then(JSON.parse, error => ({ error: error.message }));
+  setSimulating(false);
+  if (currentAddress() !== address) return followAddress(); // the response is outdated
+
+  if (response.error) {
+    history.replaceState(null, "", "#" + shownAddress);
+    fillMenus();
+    showError(`${response.error}\nThe page still shows the previous run.`);
+  } else {
     shownAddress = address;
     showVisit(response.visit);
-  } catch (error) {
-    if (currentAddress() === address) history.replaceState(null, "", "#" + shownAddress);
-    fillMenus();
-    showError(`${error.message}\nThe page still shows the previous run.`);
   }
-  resumeAt = null;
-  setSimulating(false);
-  followAddress(); // the address may have changed in the meantime
+  edit = null;
 }
 
 function setSimulating(on) {
@@ -72,7 +75,7 @@ function showVisit(next) {
   showError(visit.warnings.join("\n"));
   fillMenus();
   setStory(visit.story);
-  cursor = resumeAt ?? story.start;
+  cursor = edit?.scenario === visit.scenario ? edit.first * 1e6 : story.start;
   play();
 }
 
@@ -136,6 +139,9 @@ function setUpVisit() {
   setTheme(matchMedia("(prefers-color-scheme: dark)").matches);
   addEventListener("resize", draw);
   addEventListener("hashchange", followAddress);
+  addEventListener("popstate", () => {
+    if (edit && currentAddress() !== addressOf(edit.scenario)) edit = null; // Back has undone the clicks
+  });
   showVisit(initial.visit);
   startWorker(JSON.stringify({ visitor: true }));
   followAddress();
