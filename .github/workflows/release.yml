@@ -27,9 +27,6 @@ jobs:
           go-version: "1.26"
           check-latest: true
           cache: false
-      - uses: actions/setup-python@v5
-        with:
-          python-version: "3.12"
       - uses: mamba-org/setup-micromamba@v2
       - run: sudo apt-get update && sudo apt-get install -y qemu-user-static
       # The name of an image must be in lower case.
