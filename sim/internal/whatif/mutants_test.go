@@ -23,7 +23,7 @@ func siteWithBugs(t *testing.T) *Simulator {
 	})
 }
 
-func TestEachBugOfTheVisitorsMenuEndsInVisibleHarm(t *testing.T) {
+func TestEachInjectedBugOfTheVisitorsMenuEndsInVisibleHarm(t *testing.T) {
 	s := siteWithBugs(t)
 	harms := map[string]string{}
 	for _, name := range stories {
