@@ -73,6 +73,7 @@ func TestControlChecksOfTheClusterCanFail(t *testing.T) {
 	controlLeases(t, s, user)
 	controlLock(t, user)
 	controlLogins(t, s, user)
+	controlManagedUser(t, user)
 
 	t.Log("connections that are never closed")
 	err := s.measureGrowth(0, func() {
@@ -144,6 +145,19 @@ func controlLogins(t *testing.T, s *soak, user *session) {
 	t.Log("a lost password")
 	s.MustRun("user", "passwd", loginUser, "--remove")
 	require.ErrorIs(t, user.checkLogin(ctx), rpctypes.ErrGRPCAuthFailed)
+}
+
+func controlManagedUser(t *testing.T, client *session) {
+	ctx := t.Context()
+	u := newManagedUser(client)
+	require.NoError(t, u.create(ctx))
+	t.Log("a permission that is not granted")
+	require.ErrorIs(t, u.checkWrite(ctx, nil), errWrongAccess)
+
+	t.Log("a permission that is not revoked, and a user that is not deleted")
+	require.NoError(t, u.grantPermission(ctx))
+	require.ErrorIs(t, u.checkWrite(ctx, rpctypes.ErrGRPCPermissionDenied), errWrongAccess)
+	require.ErrorIs(t, u.checkWrite(ctx, rpctypes.ErrGRPCInvalidAuthToken), errWrongAccess)
 }
 
 func TestControlWatchersDetectDroppedAndRepeatedEvents(t *testing.T) {

@@ -9,12 +9,16 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/openvstorage/arakoon-go/cmd/e2e/internal/harness"
 	"github.com/openvstorage/arakoon-go/cmd/internal/localcluster"
@@ -50,6 +54,7 @@ var faults = []fault{
 	{"damage a store", anyNode, (*soak).damageStore},
 	{"wipe a disk", anyNode, (*soak).wipe},
 	{"replace a member", anyNode, (*soak).replace},
+	{"replace a member with etcd's calls", anyNode, (*soak).replaceWithEtcdCalls},
 }
 
 // injectFaults injects all kinds of fault in a random order, and repeats that until the deadline. It
@@ -211,6 +216,95 @@ func (s *soak) wipe(node string) {
 
 // replace replaces a member with a node of a new name.
 func (s *soak) replace(old string) {
+	node := s.configureNewNode()
+	s.StartNodes(node)
+	s.BriefStatus(node) // waits until the node responds
+	s.MustRun("member", "replace", old, node)
+	s.dropNode(old)
+}
+
+// replaceWithEtcdCalls is like replace, but takes the steps of an installer: it adds a learner, starts
+// and promotes it, and removes the old member. Each call goes to the next node.
+func (s *soak) replaceWithEtcdCalls(old string) {
+	admin := &session{endpoints: s.load.endpoints.Load().asAdmin}
+	defer admin.disconnect()
+	node := s.configureNewNode()
+	peer := s.Config().Node(node)
+	url := "https://" + net.JoinHostPort(peer.IPs[0], strconv.Itoa(peer.MessagingPort))
+
+	var added *pb.MemberAddResponse
+	s.callMembers(admin, rpctypes.ErrGRPCPeerURLExist, func(ctx context.Context) (err error) {
+		added, err = admin.MemberAdd(ctx, &pb.MemberAddRequest{PeerURLs: []string{url}, IsLearner: true})
+		return err
+	})
+	s.StartNodes(node)
+	var members map[string]*pb.Member
+	s.WaitFor(node+" to take its reservation", func(context.Context) error {
+		members = s.listMembers(admin)
+		if members[node] == nil {
+			return fmt.Errorf("the members are %v", members)
+		}
+		return nil
+	})
+	require.True(s.t, members[node].IsLearner, "%s should wait for its promotion", node)
+	if added != nil {
+		require.Equal(s.t, added.Member.ID, members[node].ID, "the ID of %s", node)
+	}
+
+	s.callMembers(admin, rpctypes.ErrGRPCMemberNotLearner, func(ctx context.Context) error {
+		_, err := admin.MemberPromote(ctx, &pb.MemberPromoteRequest{ID: members[node].ID})
+		return err
+	})
+	require.False(s.t, s.listMembers(admin)[node].IsLearner, "%s has been promoted", node)
+	s.callMembers(admin, rpctypes.ErrGRPCMemberNotFound, func(ctx context.Context) error {
+		_, err := admin.MemberRemove(ctx, &pb.MemberRemoveRequest{ID: members[old].ID})
+		return err
+	})
+	s.dropNode(old)
+	admin = &session{endpoints: s.load.endpoints.Load().asAdmin}
+	defer admin.disconnect()
+	require.ElementsMatch(s.t, s.Names(), slices.Collect(maps.Keys(s.listMembers(admin))), "etcd's member list")
+}
+
+// callMembers repeats a change of the members until it succeeds. The error done reports that the change
+// has already been made, and is accepted only after an attempt whose outcome is unknown.
+func (s *soak) callMembers(admin *session, done error, request func(context.Context) error) {
+	s.t.Helper()
+	unknown := false
+	s.WaitFor("a change of the members", func(ctx context.Context) error {
+		admin.disconnect()
+		err := admin.call(ctx, func(ctx context.Context) error {
+			err := request(ctx)
+			unknown = unknown || transient(err)
+			return err
+		})
+		if unknown && errors.Is(err, done) {
+			return nil
+		}
+		if ctx.Err() == nil && !errors.Is(err, rpctypes.ErrGRPCLearnerNotReady) {
+			require.NoError(s.t, err, "on %s", admin.node)
+		}
+		return err
+	})
+}
+
+// listMembers returns etcd's member list from the next node, by name.
+func (s *soak) listMembers(admin *session) map[string]*pb.Member {
+	s.t.Helper()
+	members := map[string]*pb.Member{}
+	admin.disconnect()
+	require.NoError(s.t, admin.call(s.t.Context(), func(ctx context.Context) error {
+		list, err := admin.MemberList(ctx, &pb.MemberListRequest{Linearizable: true})
+		for _, member := range list.GetMembers() {
+			members[member.Name] = member
+		}
+		return err
+	}))
+	return members
+}
+
+// configureNewNode adds a node to the configuration file, and returns its name.
+func (s *soak) configureNewNode() string {
 	var highest uint64
 	for _, id := range s.voters() {
 		highest = max(highest, id)
@@ -220,12 +314,16 @@ func (s *soak) replace(old string) {
 	ports, err := localcluster.FreePorts(1)
 	require.NoError(s.t, err)
 	require.NoError(s.t, s.Edit(func(text string) string {
-		return harness.EditSection(text, node, func(section string) string { return fmt.Sprintf("%setcd_port = %d\n", section, ports[0]) })
+		return harness.EditSection(text, node, func(section string) string {
+			return fmt.Sprintf("%setcd_port = %d\n", section, ports[0])
+		})
 	}))
 	s.Use(node, s.Binary)
-	s.StartNodes(node)
-	s.BriefStatus(node) // waits until the node responds
-	s.MustRun("member", "replace", old, node)
+	return node
+}
+
+// dropNode kills a removed member, and deletes its data and its section of the configuration file.
+func (s *soak) dropNode(old string) {
 	s.KillNodes(old)
 	home := s.Config().Node(old).Home
 	require.NoError(s.t, harness.DropNode(s.Cluster, old))

@@ -30,8 +30,9 @@ var (
 	errEndedEarly = errors.New("a lease ended before its TTL")
 	errNeverEnded = errors.New("an abandoned lease did not end")
 	errKeyRemains = errors.New("a key outlived its lease")
-	// errLapsed is not a violation for a short lease, because a fault can delay its client beyond the TTL.
-	errLapsed = errors.New("the client did not renew its lease in time")
+	// errLapsed is not a violation. A fault can delay the client of a short lease beyond the TTL, or hide the
+	// outcome of a change of a managedUser.
+	errLapsed = errors.New("a fault interrupted the client")
 )
 
 // lease is an etcd lease as its client knows it.

@@ -29,9 +29,9 @@ var (
 	errWrongPassword = errors.New("a wrong password was accepted")
 )
 
-func (s *session) login(ctx context.Context, password string) (token string, err error) {
+func (s *session) login(ctx context.Context, user, password string) (token string, err error) {
 	err = s.call(ctx, func(ctx context.Context) error {
-		response, err := s.Authenticate(ctx, &pb.AuthenticateRequest{Name: loginUser, Password: password})
+		response, err := s.Authenticate(ctx, &pb.AuthenticateRequest{Name: user, Password: password})
 		token = response.GetToken()
 		return err
 	})
@@ -40,7 +40,7 @@ func (s *session) login(ctx context.Context, password string) (token string, err
 
 // checkLogin logs in on one node, and checks the roles of the token on the next one.
 func (s *session) checkLogin(ctx context.Context) error {
-	token, err := s.login(ctx, loginPassword)
+	token, err := s.login(ctx, loginUser, loginPassword)
 	if err != nil {
 		return err
 	}
@@ -75,7 +75,7 @@ func (s *session) checkRoles(ctx context.Context, token string) error {
 
 // checkRefused returns an error unless a login with the password is refused.
 func (s *session) checkRefused(ctx context.Context, password string) error {
-	_, err := s.login(ctx, password)
+	_, err := s.login(ctx, loginUser, password)
 	if err == nil {
 		return errWrongPassword
 	}

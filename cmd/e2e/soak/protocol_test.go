@@ -35,8 +35,16 @@ type connection interface {
 type endpoints struct {
 	native client.Config
 	// etcd lists the addresses of the etcd ports, in the order of native.Nodes.
-	etcd   []string
-	dialer certs.Dialer
+	etcd []string
+	// dialer has the certificate of workloadUser, and adminDialer that of the admin.
+	dialer, adminDialer certs.Dialer
+}
+
+// asAdmin returns a copy of e whose etcd clients are the admin.
+func (e *endpoints) asAdmin() *endpoints {
+	admin := *e
+	admin.dialer = e.adminDialer
+	return &admin
 }
 
 // dialNative returns a client that finds the master by itself.

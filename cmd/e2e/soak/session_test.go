@@ -93,6 +93,8 @@ type session struct {
 	pb.KVClient
 	pb.LeaseClient
 	pb.AuthClient
+	pb.ClusterClient
+
 	lockpb.LockClient
 }
 
@@ -136,6 +138,7 @@ func (s *session) connect() (err error) {
 	s.KVClient = pb.NewKVClient(s.conn)
 	s.LeaseClient = pb.NewLeaseClient(s.conn)
 	s.AuthClient = pb.NewAuthClient(s.conn)
+	s.ClusterClient = pb.NewClusterClient(s.conn)
 	s.LockClient = lockpb.NewLockClient(s.conn)
 	return err
 }

@@ -195,6 +195,7 @@ func (s *soak) upgrade(binary string, pause time.Duration) {
 			return p.Version == core.Version
 		})
 	}
+	s.load.repeat("managed users", 1, harness.PollPause, runManagedUser)
 	s.waitProgress()
 }
 

@@ -123,7 +123,7 @@ func endpointsOf(t *testing.T, c *localcluster.Cluster) *endpoints {
 	cfg.TLS.Key = userFile(c, ".key")
 	dialer, err := cfg.ClientDialer()
 	require.NoError(t, err)
-	e := &endpoints{native: c.ClientConfig(), dialer: dialer}
+	e := &endpoints{native: c.ClientConfig(), dialer: dialer, adminDialer: c.Dialer()}
 	e.native.TLS = dialer.TLS
 	e.native.Connections = 1
 	for _, name := range c.Names() {
