@@ -26,9 +26,7 @@ import (
 const (
 	maxUndoBytes     = 512 << 20 // see changelist.Mistake.MaxBytes
 	archivePollPause = 250 * time.Millisecond
-	// conditionalEtcdSince is the first protocol version whose client port accepts comparisons of etcd keys.
-	conditionalEtcdSince = 7
-	rollBackAdvice       = "roll back the prefix with arakoon backup export and arakoon load"
+	rollBackAdvice   = "roll back the prefix with arakoon backup export and arakoon load"
 )
 
 func backupUndoCommand(a *term.App) *cobra.Command {
@@ -128,10 +126,6 @@ func (u *undo) run(ctx context.Context, c *client.Client) error {
 		space, advice := term.OtherKeySpace(u.flags.etcd)
 		return term.UsageErrorf("instance %s changed the %s key space. Next: check the INSTANCE, or %s",
 			plan.First.Label(), space, advice)
-	}
-	if plan.MVCC && master.Health.MaxVersion < conditionalEtcdSince {
-		return fmt.Errorf("the master %s is too old to undo changes of etcd keys. Next: upgrade the cluster, or %s",
-			master.Source, rollBackAdvice)
 	}
 	err = cmp.Or(checkChoice("--by", u.mistake.Authors, plan.Authors),
 		checkChoice("--operation", u.mistake.Operations, plan.Operations))
