@@ -44,9 +44,13 @@ func ChooseCluster(a *term.App) error {
 // for a default file, because an explicit file overrides it.
 func checkID(a *term.App, cfg *config.Config) error {
 	isDefault := a.Flags.Config == "" && (cfg.File == configfile.ForClient() || cfg.File == configfile.ForMachine())
+	source := term.EnvCluster + "="
+	if a.Flags.ClusterGiven {
+		source = "--cluster "
+	}
 	if id := a.Flags.Cluster; id != "" && (a.Flags.ClusterGiven || isDefault) && id != cfg.ClusterID {
-		return term.UsageErrorf("--cluster %s: %s configures cluster %s; pass the --endpoints or --config of %[1]s",
-			id, cfg.File, cfg.ClusterID)
+		return term.UsageErrorf("%s%s: %s configures cluster %s; pass the --endpoints or --config of %[2]s",
+			source, id, cfg.File, cfg.ClusterID)
 	}
 	return nil
 }
