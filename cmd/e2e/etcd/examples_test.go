@@ -57,6 +57,15 @@ func TestGuideClientExamplesRun(t *testing.T) {
 	})
 }
 
+// TestGuideLockExampleRuns runs the Python lock of the etcd guide, which continues the client example.
+func TestGuideLockExampleRuns(t *testing.T) {
+	code := codeBlock(t, readPage(t, "guides/etcd-clients.md"), pythonExample.language)
+	code += codeBlock(t, readPage(t, "guides/etcd.md"), pythonExample.language)
+	security{tls: true, user: "app", prefix: "app/"}.onBothStores(t, func(t *testing.T, l login) {
+		pythonExample.run(t, code, l)
+	})
+}
+
 func (e guideExample) run(t *testing.T, code string, l login) {
 	for i, address := range l.addresses() {
 		host, port, _ := strings.Cut(address, ":")
