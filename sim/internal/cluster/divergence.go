@@ -10,7 +10,6 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
-	"github.com/openvstorage/arakoon-go/sim/internal/workload"
 )
 
 // This file injects state divergence: one node applies an update differently from the others, as it
@@ -59,10 +58,9 @@ func (n *Node) maybeDiverge(i core.Instance, v core.Value) core.Value {
 		return v
 	}
 	u, _ := command.Decode(updates[0])
-	signed, _ := u.(command.UpdateAs)
-	caller, u := command.Caller(u)
+	_, u = command.Caller(u)
 	set, ok := u.(command.Set)
-	if !ok || signed.Password != "" || len(set.Value) == 0 || !n.W.mayDiverge(n) {
+	if !ok || len(set.Value) == 0 || !n.W.mayDiverge(n) {
 		return v
 	}
 	n.WillDiverge = false
@@ -70,10 +68,9 @@ func (n *Node) maybeDiverge(i core.Instance, v core.Value) core.Value {
 	n.W.Counts[config.FaultDiverge]++
 	n.W.TookEffect(n.W.Nemesis.divergences[n.Seat])
 	n.W.Line(trace.Disk, n.Id(), "diverges: applies instance %d incorrectly", i)
-	set.Value = slices.Clone(set.Value)
+	wrong := slices.Clone(updates[0]) // the value is the last field of the update
 	// Use a different mask each time, because two nodes with the same error could form a majority.
-	set.Value[0] ^= byte(1 + n.W.Counts[config.FaultDiverge]%255)
-	wrong := command.Encode(workload.Operation{Update: set}.As(caller).Update)
+	wrong[len(wrong)-len(set.Value)] ^= byte(1 + n.W.Counts[config.FaultDiverge]%255)
 	return bytes.Replace(v, updates[0], wrong, 1)
 }
 
