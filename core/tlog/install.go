@@ -18,6 +18,7 @@ type InstallJob struct {
 	state          core.HardState
 	oldLog         *ReadJob // locates entries in the segments being replaced
 	last           core.Instance
+	copied         core.Instance  // highest instance that the snapshot or the new segment holds so far
 	writtenHoles   []hole         // lost batches already recorded in the new segment
 	writtenUnknown []core.Unknown // unreadable entries already recorded in the new segment
 
@@ -83,7 +84,8 @@ func (j *InstallJob) writeSegment() error { return j.replaceSegments(j.carry) }
 // replaceSegments writes a segment that replaces all others, and calls fill to write its entries.
 func (j *InstallJob) replaceSegments(fill func() error) error {
 	w := j.w
-	h := segmentHeader{replaced: w.head.number, firstBatch: w.nextNumber, state: j.state, prevTable: w.table}
+	j.copied = j.snapshot
+	h := segmentHeader{replaced: w.head.number, firstBatch: w.nextNumber, state: j.stateSoFar(), prevTable: w.table}
 	j.index = index{extentBytes: w.opts.stepBytes(extentBytes)}
 	j.damage = newDamage()
 	j.writtenHoles = nil
@@ -96,6 +98,17 @@ func (j *InstallJob) replaceSegments(fill func() error) error {
 		}
 		return err
 	})
+}
+
+// stateSoFar returns the hard state for the next header of the new segment.
+//
+// Its commit index must not exceed the entries that have been copied. Recovery assumes that a lost batch
+// held no entry at or below the commit index that precedes it. It would otherwise overlook the loss of
+// chosen entries, and the node would fail to apply them at every start instead of fetching them again.
+func (j *InstallJob) stateSoFar() core.HardState {
+	state := j.state
+	state.Commit = min(state.Commit, j.copied)
+	return state
 }
 
 // carry copies the highest-ballot entry of each instance above the snapshot into the new segment.
@@ -199,7 +212,8 @@ func (j *InstallJob) carryEntries(r *ReadJob, files *openFiles) error {
 }
 
 func (j *InstallJob) writeBatch(recs []core.Record) error {
-	p, err := j.w.writeBatch(recs, j.state)
+	j.copied = recs[len(recs)-1].Instance
+	p, err := j.w.writeBatch(recs, j.stateSoFar())
 	if err != nil {
 		return err
 	}
@@ -241,7 +255,7 @@ func (j *InstallJob) carryUnknown(d *damage) error {
 }
 
 func (j *InstallJob) writeNotice(r core.Record) error {
-	if _, err := j.w.writeBatch([]core.Record{r}, j.state); err != nil {
+	if _, err := j.w.writeBatch([]core.Record{r}, j.stateSoFar()); err != nil {
 		return err
 	}
 	if hasDamageNotice(j.w.table) {
@@ -253,7 +267,7 @@ func (j *InstallJob) writeNotice(r core.Record) error {
 	case recordLostBatch:
 		j.damage.addLostBatch(spanOfNotice(r.Instance, r.Ballot), addr)
 	default:
-		j.damage.addUnknown(r.Instance, r.Ballot, j.state.Commit)
+		j.damage.addUnknown(r.Instance, r.Ballot, j.w.state.Commit)
 	}
 	return nil
 }

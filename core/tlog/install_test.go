@@ -67,6 +67,35 @@ func TestInstall_AnUnreadableSectorLeavesTheLogReadyForARewrite(t *testing.T) {
 	require.Equal(t, held, got)
 }
 
+// An installation and a rewrite copy chosen entries into a new segment. Their loss must not go unnoticed.
+func TestCommitIndexOfCopiedEntriesFallsBackIfTheyAreLost(t *testing.T) {
+	for _, rewrite := range []bool{false, true} {
+		d := simdisk.NewMem(0)
+		l, _ := mustOpen(t, d, options())
+		genesis := core.Record{Kind: core.RecordGenesis, Bytes: core.EncodeGenesis(nil, testGenesis())}
+		appendSync(t, l, 1, promised(1, 0), genesis, accepted(1, 1, "a"), accepted(2, 1, "b"), accepted(3, 1, "c"))
+		appendSync(t, l, 2, promised(1, 3), accepted(4, 1, "d"))
+		if rewrite {
+			j := l.NextRewrite(1, nil, nil)
+			j.Run()
+			_, err := l.FinishRewrite(j)
+			require.NoError(t, err)
+		} else {
+			j := l.NextInstall(1, nil)
+			j.Run()
+			require.NoError(t, l.FinishInstall(j))
+		}
+		path := "log/" + segmentName(l.newest().number)
+		require.NoError(t, l.Close())
+		for _, page := range []int64{2, 3} { // the headers of the copies and of the batch that lists them
+			require.NoError(t, d.Flip(path, page*pageBytes+9, 1))
+		}
+		_, opened := mustOpen(t, d, options())
+		require.Equal(t, core.Instance(1), opened.Restored.Commit)
+		require.Contains(t, opened.Restored.Unknown, core.Unknown{Instance: 2, Ballot: core.MaxBallot})
+	}
+}
+
 // Both records become unknown, whether an installation or Open rewrites the batch. The intact
 // records between them are copied.
 func TestTwoCorruptRecordsInABatch(t *testing.T) {
