@@ -25,6 +25,8 @@ type App struct {
 	Ctx context.Context
 	// EtcdFlags is true if this process runs a node that was started with etcd's flags.
 	EtcdFlags bool
+	// Login returns the current token of --user. It is nil until the command has logged in.
+	Login func() string
 }
 
 // Endpoints returns the value of --endpoints, or else that of ARAKOON_ENDPOINTS unless a configuration file was named.
