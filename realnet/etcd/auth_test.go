@@ -215,7 +215,7 @@ func (c *cluster) aNewPasswordEndsTheStreams(node int, conn *grpc.ClientConn, to
 	require.ErrorIs(t, err, rpctypes.ErrGRPCInvalidAuthToken)
 	c.put(c.dial(0, "root"), "a/1", "not for the old password")
 	_, err = w.Recv()
-	require.ErrorIs(t, err, rpctypes.ErrGRPCInvalidAuthToken)
+	require.ErrorIs(t, err, errLoginEnded)
 	_, err = keepAlives.Recv()
 	require.ErrorIs(t, err, rpctypes.ErrGRPCInvalidAuthToken)
 	conn = c.dialWithoutCertificate(node)
@@ -227,7 +227,7 @@ func (c *cluster) aNewPasswordEndsTheStreams(node int, conn *grpc.ClientConn, to
 	require.False(t, w.create(watchAlicesKey).Canceled)
 	require.NoError(t, c.root.Admin().RemoveUser(c.ctx, "alice"))
 	_, err = w.Recv()
-	require.ErrorIs(t, err, rpctypes.ErrGRPCInvalidAuthToken)
+	require.ErrorIs(t, err, errLoginEnded)
 }
 
 // When a token expires, all callers of a client log in again at the same moment.

@@ -37,9 +37,9 @@ var (
 	// errMustLogIn ends a watch stream when access control is turned on. Its client opens a new stream, for which it
 	// logs in if it has a password.
 	errMustLogIn = status.Error(codes.Unavailable, "arakoon: access control has been turned on: log in and watch again")
-	// errLoginEnded replaces the error for an invalid token while access control is off, because clients would give up
-	// their watches after that error.
-	errLoginEnded = status.Error(codes.Unavailable, "arakoon: access control is off, and the login has ended: repeat the call")
+	// errLoginEnded replaces the error for an invalid token on a watch stream, and while access control is off. Clients
+	// would give up their watches after that error, even if their password is still valid.
+	errLoginEnded = status.Error(codes.Unavailable, "arakoon: the login has ended: log in again and repeat the call")
 
 	errOldVersion = status.Errorf(codes.FailedPrecondition,
 		"arakoon: a transaction may have only %d operations, because %v",

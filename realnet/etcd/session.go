@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 
@@ -186,7 +187,7 @@ func (s *Server) serveInSession(stream *serverStream, method string, desc grpc.S
 	if err != nil || se.validIn(policy) {
 		return cmp.Or(err, errNoState)
 	}
-	if policy.Open() {
+	if policy.Open() || method == pb.Watch_Watch_FullMethodName {
 		return errLoginEnded
 	}
 	return rpctypes.ErrGRPCInvalidAuthToken

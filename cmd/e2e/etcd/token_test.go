@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc/metadata"
 )
 
@@ -55,4 +56,20 @@ func TestTokenLastsUntilThePasswordChanges(t *testing.T) {
 
 	c.MustRun("user", "passwd", l.user, "--remove")
 	require.ErrorIs(t, put(t.Context(), c.Master()), rpctypes.ErrGRPCInvalidAuthToken)
+}
+
+// A tool for configuration management sets the same password at every run.
+func TestWatchContinuesWhenTheSamePasswordIsSetAgain(t *testing.T) {
+	s := security{tls: true, user: "app", prefix: "app/"}
+	c, l := s.deployArakoon(t)
+	client := l.dial(t)
+	watch := client.Watch(t.Context(), "app/k", clientv3.WithCreatedNotify())
+	require.True(t, (<-watch).Created)
+
+	c.SetPassword(l.user, l.password)
+	_, err := client.Put(t.Context(), "app/k", "v")
+	require.NoError(t, err)
+	response := <-watch
+	require.NoError(t, response.Err())
+	require.Len(t, response.Events, 1)
 }
