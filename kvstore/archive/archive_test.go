@@ -406,3 +406,21 @@ func TestBackup_HasTheFastFormatFromVersion8On(t *testing.T) {
 		require.NoError(t, err)
 	}
 }
+
+func TestNewDecoder_ReportsAnImpossibleSizeAsDamage(t *testing.T) {
+	s := twoTimelines(t)
+	snapshot := s.store.Export()
+	defer snapshot.Close()
+	for size, possible := range map[int64]bool{0: true, 16 << 40: true, 16<<40 + 1: false, -1: false} {
+		e, err := NewEncoder(snapshot, Origin{Genesis: sampleGenesis, Bytes: size})
+		require.NoError(t, err)
+		beginning, err := e.Next()
+		require.NoError(t, err)
+		_, err = NewDecoder("forged", bytes.NewReader(beginning))
+		if possible {
+			require.NoError(t, err, size)
+		} else {
+			require.NotNil(t, asDamage(err), size)
+		}
+	}
+}

@@ -19,6 +19,9 @@ import (
 // chunkBytes is the approximate size of a chunk before compression.
 const chunkBytes = 1 << 20
 
+// maxStoreBytes is the size that no store file can exceed.
+const maxStoreBytes = 16 << 40
+
 // Origin describes where and when a full backup was taken.
 type Origin struct {
 	Genesis *core.Genesis // must not be nil
@@ -156,6 +159,9 @@ func NewDecoder(name string, from io.Reader) (*Decoder, error) {
 	d := &Decoder{r: r}
 	if err := r.decode(d.Info.decodeHeader); err != nil {
 		return nil, err
+	}
+	if size := d.Info.Bytes; size < 0 || size > maxStoreBytes {
+		return nil, damaged(name, "is damaged: its header specifies a store of %d bytes, which is impossible", size)
 	}
 	if d.manifest, err = r.need(); err != nil {
 		return nil, err
