@@ -169,7 +169,7 @@ func (c *call) serve(ctx context.Context, desc grpc.StreamDesc) error {
 	if err := c.awaitSlot(ctx); err != nil {
 		return err
 	}
-	if requiresMaster(ctx) && !s.followsMaster() {
+	if requiresMaster(ctx) && !s.followsMasterOnceStarted(ctx) {
 		return rpctypes.ErrGRPCNoLeader
 	}
 	served := &serverStream{ctx: context.WithValue(ctx, callerKey{}, &c.caller), caller: &c.caller,

@@ -84,6 +84,21 @@ func (s *Server) localView(ctx context.Context) (*kvstore.View, error) {
 // date.
 func (s *Server) followsMaster() bool { return s.node.Clock() < s.node.Reads().Freshness().Until }
 
+// followsMasterOnceStarted is like followsMaster, but first gives a restarted node a short time to catch up. etcd
+// serves no client before it has joined its cluster, so clients do not expect "no leader" from a restart, and end
+// their watches on that error.
+func (s *Server) followsMasterOnceStarted(ctx context.Context) bool {
+	if s.followsMaster() {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(ctx, electionPeriods*s.cfg.LeasePeriod)
+	defer cancel()
+	if view, err := s.localView(ctx); err == nil { // waits while the Replica is replaying
+		view.Release()
+	}
+	return s.followsMaster()
+}
+
 // appliedSignal notifies waiting goroutines when the node's applied instance changes.
 type appliedSignal struct {
 	last core.Instance // accessed only by the event loop

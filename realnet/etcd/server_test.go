@@ -2,7 +2,9 @@ package etcd
 
 import (
 	"fmt"
+	"net"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -15,9 +17,12 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 	"github.com/openvstorage/arakoon-go/realnet/server"
 )
@@ -182,6 +187,40 @@ func (c *cluster) errorsDistinguishProposedFromUnsentUpdates(conns []*grpc.Clien
 	require.ErrorIs(c.t, err, rpctypes.ErrGRPCNoLeader)
 	_, err = kv.Range(c.ctx, &pb.RangeRequest{Key: []byte("k"), Serializable: true})
 	require.NoError(c.t, err)
+}
+
+// replayingNode hides the state of a node, as a restart does. The replay ends when a call waits for the Replica.
+type replayingNode struct {
+	backend.Node
+	replaying atomic.Bool
+}
+
+func (n *replayingNode) Reads() *replica.ReadView {
+	if n.replaying.Load() {
+		return new(replica.ReadView)
+	}
+	return n.Node.Reads()
+}
+
+func (n *replayingNode) CallReplica(call func(*replica.Replica, core.Time, any), respond func(replica.Response)) error {
+	n.replaying.Store(false)
+	return n.Node.CallReplica(call, respond)
+}
+
+func TestServer_ACallThatRequiresAMasterWaitsForARestartedNode(t *testing.T) {
+	t.Parallel()
+	var restarted replayingNode
+	c := newCluster(t, 1, guard.Limits{}, func(cfg *server.Config) {
+		start := cfg.Etcd
+		cfg.Etcd = func(cfg backend.Config, node backend.Node, listeners []net.Listener) backend.Port {
+			restarted.Node = node
+			return start(cfg, &restarted, listeners)
+		}
+	})
+	restarted.replaying.Store(true)
+	requiring := metadata.AppendToOutgoingContext(c.ctx, rpctypes.MetadataRequireLeaderKey, rpctypes.MetadataHasLeader)
+	_, err := pb.NewKVClient(c.dial(0, "root")).Put(requiring, &pb.PutRequest{Key: []byte("k")})
+	require.NoError(t, err)
 }
 
 func TestWatch_AnIdleStreamThatRequiresAMasterEndsWithoutOne(t *testing.T) {
