@@ -102,8 +102,8 @@ func (s *settings) prepareOwnDirectory(ctx context.Context, cfg *config.Config, 
 	}
 	created, err := offline.LockOutEtcd(s.dataDir())
 	if created && s.hasLog {
-		log.Warn(fmt.Sprintf("the node keeps its data although %s/member was missing. Unlike with etcd, only removing the "+
-			"whole directory empties a member", s.dataDir()))
+		log.Warn(fmt.Sprintf("the node keeps its data although %s/member was missing, as it is after an upgrade from "+
+			"0.3.0. Unlike with etcd, only removing the whole directory empties a member", s.dataDir()))
 	}
 	return err
 }
