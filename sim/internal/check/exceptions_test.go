@@ -77,6 +77,11 @@ func TestMaxQueued_ExceedsTheWaitingRequestsOnlyAfterAForwardedUpdate(t *testing
 		require.Equal(t, forwarded, n.maxQueued() > 1)
 		n.W.Now += responseTimeout*longestDiskTimeout(n.W) + 1
 		require.Equal(t, 1, n.maxQueued())
+
+		n.responses.queueAdvancedAt = []int64{n.W.Now}
+		require.Equal(t, forwarded, n.maxQueued() > 1, "the queue advances")
+		n.responses.queueAdvancedAt = slices.Repeat([]int64{n.W.Now}, maxWaiting(n.W))
+		require.Equal(t, 1, n.maxQueued(), "every update has had its turn")
 	}
 }
 

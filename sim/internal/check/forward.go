@@ -80,11 +80,13 @@ func (n *node) noteForwardsToSelf() {
 	}
 }
 
-// maxQueued returns the number of updates that may be in the process's queue. A master also queues
-// forwarded updates, whose clients wait at their origins, but only for a limited time.
+// maxQueued returns the number of updates that may be in the process's queue. A master also queues forwarded
+// updates, which their origins may have given up. It keeps them for a limited time, or while they await their turn.
 func (n *node) maxQueued() int {
 	w := n.W
-	if n.bounds.forwardedAt == 0 || w.Now-max(n.bounds.forwardedAt, n.ResumedAt) > responseTimeout*longestDiskTimeout(w) {
+	limit := responseTimeout * longestDiskTimeout(w)
+	since := n.bounds.forwardedAt
+	if since == 0 || w.Now-max(since, n.ResumedAt) > limit && !n.mayStillQueue(since, limit) {
 		return len(n.Waiting)
 	}
 	return len(n.Waiting) + maxWaiting(w)

@@ -63,15 +63,17 @@ func (n *node) checkOverdue() *oracle.Violation {
 	return nil
 }
 
-// awaitsTurn reports whether r is an update in a queue that has advanced within the limit. An update is
-// starved, and no longer awaits its turn, once the queue has advanced as often as it can have entries.
+// awaitsTurn reports whether r is an update that still awaits its turn in this node's queue.
 func (n *node) awaitsTurn(r *cluster.Request, limit int64) bool {
+	return r.Op.Update != nil && !r.AnyNode && n.mayStillQueue(r.Taken, limit)
+}
+
+// mayStillQueue reports whether an update that arrived at the given time may still be in the queue, because that has
+// advanced within the limit. The update is starved once the queue has advanced as often as it can have entries.
+func (n *node) mayStillQueue(arrivedAt, limit int64) bool {
 	times := n.responses.queueAdvancedAt
-	if r.Op.Update == nil || r.AnyNode || len(times) == 0 {
-		return false
-	}
-	starved := len(times) >= maxWaiting(n.W) && times[0] > r.Taken
-	return !starved && n.W.Now-times[len(times)-1] <= limit
+	starved := len(times) >= maxWaiting(n.W) && times[0] > arrivedAt
+	return len(times) > 0 && !starved && n.W.Now-times[len(times)-1] <= limit
 }
 
 // checkAdminAnswered checks that the node has responded to all admin requests. It is called once
