@@ -25,7 +25,7 @@ const hint = "hint: if the cluster was started with etcd's flags"
 // commandUses holds a use of every command that addresses a cluster, in the order of execution. A use must succeed
 // unless it has a refusal, which is a part of the error message.
 var commandUses = []struct{ line, refusal string }{
-	{"status", ""}, {"status m1", ""}, {"env", ""},
+	{"status", ""}, {"status m1", ""}, {"env", ""}, {"top", ""},
 	{"set k v", ""}, {"get k", ""}, {"list", ""}, {"watch k", ""}, {"delete k", ""}, {"sequence", ""},
 	{"member promote m1", "already a voter"}, {"member add m3", hint}, {"member replace m2 m3", hint},
 	{"node can-stop m1", ""}, {"node collapse m1", ""}, {"node acknowledge m1", ""},
