@@ -161,7 +161,9 @@ func (s *debianSite) pid(machine, unit string) string {
 func (s *debianSite) awaitVoters(clusters ...string) {
 	s.t.Helper()
 	for _, cluster := range clusters {
-		s.await("m10", "out=$(arakoon status --cluster "+cluster+`) || :; echo "$out"; [[ $out == *"3 of 3 voters can vote"* ]]`)
+		// During an upgrade, the first line reports the versions instead of the number of voters.
+		s.await("m10", "out=$(arakoon status --cluster "+cluster+`) || :; echo "$out"; `+
+			`[[ $out == *"3 of 3 voters can vote"* || $out == *"different versions"*"Any one voter can fail"* ]]`)
 	}
 }
 
