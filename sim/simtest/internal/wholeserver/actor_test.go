@@ -196,11 +196,14 @@ func (a *actor) try(call func(context.Context) error) error {
 	return call(ctx)
 }
 
+// loginEnded is the error of a watch stream whose token is no longer valid.
+const loginEnded = "arakoon: the login has ended: log in again and repeat the call"
+
 // isAnswer reports whether err is the correct result of some call in the workload.
 func isAnswer(err error) bool {
 	native := []error{client.ErrNotFound, client.ErrAssertionFailed, client.ErrStale, client.ErrUserFunction}
 	etcd := []string{notLeader, noLeader, rpctypes.ErrLeaseNotFound.Error(), rpctypes.ErrInvalidAuthToken.Error(),
-		rpctypes.ErrAuthFailed.Error()}
+		rpctypes.ErrAuthFailed.Error(), loginEnded}
 	return isDenial(err) || refusalOf(err) != 0 || slices.Contains(etcd, status.Convert(err).Message()) ||
 		slices.ContainsFunc(native, func(answer error) bool { return errors.Is(err, answer) })
 }

@@ -310,7 +310,7 @@ func (v *verifier) checkError(x *exchange) {
 	st := status.Convert(x.err)
 	switch {
 	case x.err == nil || x.abandoned:
-	case st.Message() == rpctypes.ErrInvalidAuthToken.Error() || strings.Contains(st.Message(), "the login has ended"):
+	case st.Message() == rpctypes.ErrInvalidAuthToken.Error() || st.Message() == loginEnded:
 		v.explainError(x, linearizable, func(s state) bool { return !x.acceptedIn(s) })
 	case st.Message() == rpctypes.ErrAuthFailed.Error():
 		request := x.sent[0].Message.(*pb.AuthenticateRequest)
