@@ -316,6 +316,11 @@ func (n *Node) onEntries(from Seat, m *Entries) {
 	n.trace(Event{Action: ActCatchUp, Instance: n.learner.commit, From: from})
 	n.unpark(n.acceptor.promised)
 	n.fetchMore(from)
+	if n.learner.commit > m.Commit && n.learner.commit >= n.learner.fetchThrough {
+		// Only a corrupt log has chosen entries above its commit index, so the sender cannot announce
+		// how many follow. Ask for all of them, or each poll would bring just one.
+		n.send(from, &Fetch{From: n.learner.commit + 1, Through: MaxInstance})
+	}
 }
 
 // fetchMore requests the next range of entries, or ends the catch-up if there are none left. A

@@ -163,6 +163,17 @@ func TestFetch_EndsAtTheHighestKnownCommitIndex(t *testing.T) {
 	}
 }
 
+// The commit index of a corrupt log stops at the first lost entry, but the log serves the chosen
+// entries after it too.
+func TestFetch_AsksACorruptLogForAllThatItHas(t *testing.T) {
+	s := newSolo(t, Restored{HardState: HardState{Promised: b1}, Forgotten: true})
+	s.hear(1, &Entries{Commit: 1, Entries: []Entry{{1, b1, val("v")}}})
+	require.Nil(t, sent[*Fetch](s.eff.Send), "an intact log has announced all of its entries")
+
+	s.hear(2, &Entries{Commit: 0, Entries: []Entry{{2, b1, val("v")}}})
+	require.Equal(t, &Fetch{From: 3, Through: MaxInstance}, sent[*Fetch](s.eff.Send))
+}
+
 // A quorum has promised the ballot in which an entry was chosen, so a voter that fetches the entry
 // promises that ballot too. A node without a member ID promises nothing.
 func TestCatchUp_RaisesAVotersPromise(t *testing.T) {
