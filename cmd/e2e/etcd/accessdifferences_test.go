@@ -28,8 +28,9 @@ var (
 )
 
 const (
-	// reopenStream begins the errors after which a client opens a new stream.
-	reopenStream = "Unavailable: arakoon: access control"
+	// mustLogIn and loginEnded begin the errors after which a client opens a new stream.
+	mustLogIn  = "Unavailable: arakoon: access control has been turned on"
+	loginEnded = "Unavailable: arakoon: the login has ended"
 	// refusedInput begins the errors for requests that only Arakoon refuses.
 	refusedInput = "InvalidArgument: arakoon: "
 )

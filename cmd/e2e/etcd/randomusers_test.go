@@ -215,7 +215,7 @@ func (d *differential) passwordChanged(user, password string) {
 	d.endLogins(func(tokens *tokenPair) bool { return tokens.user == user })
 	for _, w := range d.running {
 		if w.caller.user == user {
-			d.loseAccess(w, pickIf(d.enabled, invalidToken, reopenStream))
+			d.loseAccess(w, loginEnded)
 		}
 	}
 }
@@ -245,7 +245,7 @@ func (d *differential) rightsChanged() {
 		switch key := cmp.Or(string(w.request.Key), "\x00"); {
 		case !d.enabled:
 		case w.caller == noToken:
-			d.loseAccess(w, reopenStream)
+			d.loseAccess(w, mustLogIn)
 		case !d.rightsOf(w.caller.user).allow(authpb.Permission_READ, key, string(w.request.RangeEnd)):
 			d.loseAccess(w, "")
 		}
