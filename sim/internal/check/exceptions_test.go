@@ -66,6 +66,21 @@ func TestFairTurns_CountsFromTheEndOfTheFirstCatchUp(t *testing.T) {
 	require.Equal(t, caughtUp, follower.start.until, "a node that loses its state is not excused")
 }
 
+func TestFairTurns_WaitsOnlyForAPromiseAboveTheMastersBallot(t *testing.T) {
+	s := newStage(stage.Options(3))
+	master := inspect(s.Boot())
+	s.Wait(10)
+	c := master.checker
+	c.overload.master = master
+	require.False(t, c.electionUnsettled())
+
+	promised := &s.Others(master.Node)[0].Ledger.Hard.Promised
+	*promised = core.Ballot{}
+	require.False(t, c.electionUnsettled(), "a node that has missed the election is not excused")
+	promised.Round = master.Ledger.Hard.Promised.Round + 1
+	require.True(t, c.electionUnsettled())
+}
+
 func TestMaxQueued_ExceedsTheWaitingRequestsOnlyAfterAForwardedUpdate(t *testing.T) {
 	for _, forwarded := range []bool{false, true} {
 		n := inspect(newStage(stage.Options(1)).Boot())

@@ -92,7 +92,7 @@ func (c *Checker) observeOverload() {
 		s.master = nil
 		return
 	}
-	if s.master != c.nodes[holder] || c.transferRequested() {
+	if s.master != c.nodes[holder] || c.transferRequested() || c.electionUnsettled() {
 		s.master = c.nodes[holder]
 		s.masterSince = w.Now
 	}
@@ -107,6 +107,13 @@ func (c *Checker) observeOverload() {
 // transferRequested reports whether an operator waits for the master, which then stops proposing updates.
 func (c *Checker) transferRequested() bool {
 	return slices.ContainsFunc(c.overload.master.Waiting, func(r *cluster.Request) bool { return r.Admin != nil })
+}
+
+// electionUnsettled reports whether a node has promised a ballot above the master's, as the loser of a close
+// election has. That node cannot follow the master, and holds its requests, until the master raises its ballot.
+func (c *Checker) electionUnsettled() bool {
+	ballot := c.overload.master.Ledger.Hard.Promised
+	return slices.ContainsFunc(c.nodes, func(n *node) bool { return ballot.Less(n.Ledger.Hard.Promised) })
 }
 
 // checkDelays checks the lag of a node and the requests that wait there.
