@@ -38,21 +38,22 @@ func (f *freezer) proposalDue() core.Time {
 	return f.dirtySince.Add(f.r.cfg.CheckpointPeriod)
 }
 
-// due requests no wake-up while this node could not write the checkpoint.
+// due requests no wake-up while this node could not write the checkpoint, or waits for its applier.
 func (f *freezer) due(core.Time) core.Time {
-	if f.r.storeSuspended() {
+	if f.r.storeSuspended() || f.r.applier.busy() {
 		return core.Never
 	}
 	return f.proposalDue()
 }
 
 // tick proposes a log entry that triggers a checkpoint on every node, once changes have waited for a
-// checkpoint for longer than CheckpointPeriod.
+// checkpoint for longer than CheckpointPeriod. It waits for a busy applier instead of skipping a period,
+// because entries that arrive at regular intervals could coincide with every attempt.
 func (f *freezer) tick(now core.Time) {
-	if now < f.proposalDue() {
+	if now < f.proposalDue() || f.r.applier.busy() {
 		return
 	}
-	if !f.r.applier.busy() && f.r.sm.Immutable() == 0 {
+	if f.r.sm.Immutable() == 0 {
 		f.r.step(now, core.Freeze{})
 	}
 	f.dirtySince = now // try again after CheckpointPeriod if no checkpoint starts

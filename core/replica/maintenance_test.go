@@ -564,6 +564,25 @@ func TestReplica_AFollowerRemembersHowLongChangesHaveWaited(t *testing.T) {
 	require.Equal(t, since, r.freezer.dirtySince)
 }
 
+// Entries that arrive at regular intervals could otherwise coincide with every attempt.
+func TestReplica_APeriodicCheckpointWaitsOnlyUntilTheRunningApplyEnds(t *testing.T) {
+	b := newBench(t, 1)
+	m := b.elect()
+	b.write(m, 0, 1)
+	r := b.nodes[m]
+	b.hold[m] = true
+	r.Submit(Request{Update: []byte("late"), Tag: "late"})
+	b.iterateWithout(JobApply, m, 20)
+	require.True(t, r.applier.busy())
+	r.freezer.dirtySince = b.now.Add(-DefaultCheckpointPeriod)
+	b.iterateWithout(JobApply, m, 1)
+	require.Greater(t, r.freezer.due(b.now), b.now, "the wait must not be a busy loop")
+
+	b.hold[m] = false
+	b.pass(time.Second)
+	require.Positive(t, b.status(m).Checkpoint)
+}
+
 // Each backup requests a checkpoint, which only its own node writes.
 func TestReplica_RequestedCheckpointsOfTheMasterDoNotPostponeThoseOfFollowers(t *testing.T) {
 	b := newBench(t, 3)
