@@ -49,10 +49,16 @@ var transferCases = []oracle.Case{
 		return s.CheckFetch(0, 1, &replica.Status{Commit: oracle.Pick[core.Instance](flawed, 7, 8)}, 3)
 	}},
 	{Flaw: "likewise, when the others have their turn", Run: func(flawed bool) *oracle.Violation {
-		return fetchFromFailedSource(oracle.Pick(flawed, 0, nextPeerDelay), oracle.Pick(flawed, 0, nextPeerDelay))
+		return fetchFromFailedSource(1, oracle.Pick(flawed, 0, nextPeerDelay), oracle.Pick(flawed, 0, nextPeerDelay))
 	}},
 	{Flaw: "likewise, by a process that ran when it was their turn", Run: func(flawed bool) *oracle.Violation {
-		return fetchFromFailedSource(oracle.Pick(flawed, nextPeerDelay, 2*nextPeerDelay))
+		return fetchFromFailedSource(1, oracle.Pick(flawed, nextPeerDelay, 2*nextPeerDelay))
+	}},
+	{Flaw: "likewise, by a process that lacked entries", Run: func(flawed bool) *oracle.Violation {
+		return fetchFromFailedSource(oracle.Pick[core.Instance](flawed, 1, 0), nextPeerDelay)
+	}},
+	{Flaw: "likewise, before the turn of the others", Run: func(flawed bool) *oracle.Violation {
+		return fetchFromFailedSource(0, oracle.Pick(flawed, nextPeerDelay-1, nextPeerDelay))
 	}},
 	{Flaw: "likewise, one whose snapshot was not installed", Run: func(flawed bool) *oracle.Violation {
 		s := snapshotSource{From: 1}
@@ -127,14 +133,15 @@ func fetchFromSilentSource(before core.Seat, jobs []*replica.Job) *oracle.Violat
 	return inspect(m).checkSnapshotRequests(now.Add(10*m.Period()), out)
 }
 
-// fetchFromFailedSource simulates a process whose snapshot transfer has failed. The process runs an
-// iteration at each of the given times after the failure, and in the last one asks the same peer
-// for entries.
-func fetchFromFailedSource(turns ...time.Duration) (found *oracle.Violation) {
+// fetchFromFailedSource simulates a process whose snapshot transfer has failed, and which lacks lag
+// chosen entries. The process runs an iteration at each of the given times after the failure, and in the
+// last one asks the same peer for entries.
+func fetchFromFailedSource(lag core.Instance, turns ...time.Duration) (found *oracle.Violation) {
 	s := newStage(stage.Options(3))
 	m := s.Boot()
 	now := m.Clk.At(s.Now)
 	st := m.Replica.Status(now)
+	st.HighestKnownCommit += lag
 	inspect(m).snapshots.source.From = 1
 	inspect(m).snapshots.source.TransferEnded(now, &st)
 	for k, after := range turns {

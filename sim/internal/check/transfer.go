@@ -171,8 +171,8 @@ func (n *node) checkFetchTarget(now core.Time, out *replica.Output) (found *orac
 		return nil
 	}
 	// The process was paused or delayed during the time in which it should have contacted another
-	// peer.
-	if now >= n.snapshots.source.Deadline.Add(nextPeerDelay) {
+	// peer, or it had no reason to contact one.
+	if s := &n.snapshots.source; now >= s.Deadline.Add(nextPeerDelay) || now >= s.Deadline && !s.lagged {
 		n.snapshots.source.Failed = false
 		return nil
 	}

@@ -138,7 +138,10 @@ type snapshotSource struct {
 	Deadline core.Time // time by which the process must contact another peer
 	// commit is the commit index when the transfer ended. If it advances, the source is supplying
 	// entries after all and may be asked for more.
-	commit core.Instance
+		commit core.Instance
+	// lagged is set if the process knew of later chosen entries when the transfer ended. Otherwise it has
+	// nothing to ask another peer for.
+	lagged bool
 }
 
 // Requested records a snapshot request to the given peer. It clears Failed, because an old offer
@@ -162,7 +165,8 @@ func (s *snapshotSource) TransferEnded(now core.Time, st *replica.Status) {
 	if failed {
 		failures = s.Failures + 1
 	}
-	*s = snapshotSource{s.From, st.Install.Done, failed, failures, now.Add(nextPeerDelay), st.Commit}
+	*s = snapshotSource{From: s.From, installed: st.Install.Done, Failed: failed, Failures: failures,
+		Deadline: now.Add(nextPeerDelay), commit: st.Commit, lagged: st.Commit < st.HighestKnownCommit}
 }
 
 // nextPeerDelay is the time within which a process contacts another peer after a failed snapshot
