@@ -81,6 +81,21 @@ func TestFairTurns_WaitsOnlyForAPromiseAboveTheMastersBallot(t *testing.T) {
 	require.True(t, c.electionUnsettled())
 }
 
+func TestExactRecovery_AllowsANewIncarnationOnlyForAnUnusedLogOnACorruptDisk(t *testing.T) {
+	for _, joined := range []bool{false, true} {
+		for _, corrupted := range []bool{false, true} {
+			n := newStage(stage.Options(1)).Boot()
+			if !joined {
+				*n.Ledger = *oracle.NewLedger(n.Seat)
+				n.Ledger.Incarnation = core.Incarnation{1}
+			}
+			n.Corrupted = corrupted
+			n.Tap.Synced = []oracle.Batch{{Header: true, Segment: 9, Incarnation: core.Incarnation{2}}}
+			require.Equal(t, !joined && corrupted, n.Scan() == nil, "joined=%v corrupted=%v", joined, corrupted)
+		}
+	}
+}
+
 func TestMaxQueued_ExceedsTheWaitingRequestsOnlyAfterAForwardedUpdate(t *testing.T) {
 	for _, forwarded := range []bool{false, true} {
 		n := inspect(newStage(stage.Options(1)).Boot())

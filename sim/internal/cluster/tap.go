@@ -37,6 +37,9 @@ func (n *Node) Scan() (found *oracle.Violation) {
 		n.Ledger.SyncReported = false
 	}
 	for i := range t.Synced {
+				if n.replacesUnusedLog(&t.Synced[i]) {
+			n.forgetLog()
+		}
 		n.joinClusterOf(&t.Synced[i])
 		found = oracle.Earlier(found, n.Ledger.Add(&t.Synced[i], n.Truth.Log))
 		if n.Truth.Log.Override != nil {
@@ -45,6 +48,22 @@ func (n *Node) Scan() (found *oracle.Violation) {
 	}
 	t.Synced = t.Synced[:0]
 	return found
+}
+
+// replacesUnusedLog reports whether b begins a new log in place of one that has never joined a cluster. Such a log
+// is useless without the store file for which it was created, so a node discards it if that file is corrupt or lost.
+func (n *Node) replacesUnusedLog(b *oracle.Batch) bool {
+	l := n.Ledger
+	return b.Header && !l.Incarnation.IsZero() && l.Incarnation != b.Incarnation && l.Genesis == nil && n.Corrupted
+}
+
+// forgetLog resets the ledger to that of an empty log directory. The disk remains corrupt.
+func (n *Node) forgetLog() {
+	empty := oracle.NewLedger(n.Seat)
+	empty.Damaged = n.Ledger.Damaged
+	empty.EverDamaged = n.Ledger.EverDamaged
+	*n.Ledger = *empty
+	n.Truth.Steps.Wiped(n.Seat)
 }
 
 // Open implements disk.Disk.
