@@ -138,7 +138,7 @@ type snapshotSource struct {
 	Deadline core.Time // time by which the process must contact another peer
 	// commit is the commit index when the transfer ended. If it advances, the source is supplying
 	// entries after all and may be asked for more.
-		commit core.Instance
+	commit core.Instance
 	// lagged is set if the process knew of later chosen entries when the transfer ended. Otherwise it has
 	// nothing to ask another peer for.
 	lagged bool

@@ -37,7 +37,7 @@ func (n *Node) Scan() (found *oracle.Violation) {
 		n.Ledger.SyncReported = false
 	}
 	for i := range t.Synced {
-				if n.replacesUnusedLog(&t.Synced[i]) {
+		if n.replacesUnusedLog(&t.Synced[i]) {
 			n.forgetLog()
 		}
 		n.joinClusterOf(&t.Synced[i])
