@@ -33,6 +33,7 @@ type node struct {
 	size        sizeState
 
 	// These fields outlive a process.
+	higherPromiseAt int64 // last simulated time at which the promise exceeded the master's ballot
 	images          imageState
 	retention       retentionState
 	responses       responseState

@@ -66,32 +66,37 @@ func TestFairTurns_CountsFromTheEndOfTheFirstCatchUp(t *testing.T) {
 	require.Equal(t, caughtUp, follower.start.until, "a node that loses its state is not excused")
 }
 
-func TestFairTurns_WaitsOnlyForAPromiseAboveTheMastersBallot(t *testing.T) {
+func TestFairTurns_ExcusesOnlyANodeWithAPromiseAboveTheMastersBallot(t *testing.T) {
 	s := newStage(stage.Options(3))
 	master := inspect(s.Boot())
 	s.Wait(10)
-	c := master.checker
-	c.overload.master = master
-	require.False(t, c.electionUnsettled())
+	master.checker.overload.master = master
+	loser := inspect(s.Others(master.Node)[0])
+	loser.Ledger.Hard.Promised.Round++
+	absent := inspect(s.Others(master.Node)[1])
+	absent.Ledger.Hard.Promised = core.Ballot{}
+	for _, n := range master.checker.nodes {
+		n.observePromise()
+	}
 
-	promised := &s.Others(master.Node)[0].Ledger.Hard.Promised
-	*promised = core.Ballot{}
-	require.False(t, c.electionUnsettled(), "a node that has missed the election is not excused")
-	promised.Round = master.Ledger.Hard.Promised.Round + 1
-	require.True(t, c.electionUnsettled())
+	require.False(t, loser.followsSince(s.Now))
+	require.True(t, loser.followsSince(s.Now+1), "later requests are not excused")
+	require.True(t, master.followsSince(s.Now))
+	require.True(t, absent.followsSince(s.Now), "a node that has missed the election is not excused")
 }
 
-func TestExactRecovery_AllowsANewIncarnationOnlyForAnUnusedLogOnACorruptDisk(t *testing.T) {
+func TestExactRecovery_AllowsANewIncarnationOnlyForAnUnusedLogWithACorruptStore(t *testing.T) {
 	for _, joined := range []bool{false, true} {
-		for _, corrupted := range []bool{false, true} {
+		for _, path := range []string{cluster.IdPath, cluster.StorePath} {
 			n := newStage(stage.Options(1)).Boot()
 			if !joined {
 				*n.Ledger = *oracle.NewLedger(n.Seat)
 				n.Ledger.Incarnation = core.Incarnation{1}
 			}
-			n.Corrupted = corrupted
+			n.MarkCorrupted(false)
+			n.MarkFileCorrupted(path)
 			n.Tap.Synced = []oracle.Batch{{Header: true, Segment: 9, Incarnation: core.Incarnation{2}}}
-			require.Equal(t, !joined && corrupted, n.Scan() == nil, "joined=%v corrupted=%v", joined, corrupted)
+			require.Equal(t, !joined && path == cluster.StorePath, n.Scan() == nil, "joined=%v path=%s", joined, path)
 		}
 	}
 }

@@ -72,7 +72,7 @@ func (a arrivals) lag(n *node, t int64) time.Duration {
 	return 0
 }
 
-// stableSince reports whether the bounds on delays apply to the period from t until now.
+// stableSince reports whether the bounds on delays apply to the master for the period from t until now.
 func (s *overloadState) stableSince(t int64) bool { return s.master != nil && s.masterSince < t }
 
 // observeOverload runs after each event.
@@ -92,13 +92,14 @@ func (c *Checker) observeOverload() {
 		s.master = nil
 		return
 	}
-	if s.master != c.nodes[holder] || c.transferRequested() || c.electionUnsettled() {
+	if s.master != c.nodes[holder] || c.transferRequested() {
 		s.master = c.nodes[holder]
 		s.masterSince = w.Now
 	}
 	s.byMaster.extend(s.master.Replica.Reads().Applied(), w.Now)
 	for _, n := range c.nodes {
 		if n.IsRunning() {
+			n.observePromise()
 			n.checkDelays()
 		}
 	}
@@ -109,17 +110,24 @@ func (c *Checker) transferRequested() bool {
 	return slices.ContainsFunc(c.overload.master.Waiting, func(r *cluster.Request) bool { return r.Admin != nil })
 }
 
-// electionUnsettled reports whether a node has promised a ballot above the master's, as the loser of a close
-// election has. That node cannot follow the master, and holds its requests, until the master raises its ballot.
-func (c *Checker) electionUnsettled() bool {
-	ballot := c.overload.master.Ledger.Hard.Promised
-	return slices.ContainsFunc(c.nodes, func(n *node) bool { return ballot.Less(n.Ledger.Hard.Promised) })
+// observePromise records whether n has promised a ballot above the master's, as the loser of a close election
+// has. Such a node cannot follow the master, and holds its requests, until the master raises its ballot.
+func (n *node) observePromise() {
+	if n.checker.overload.master.Ledger.Hard.Promised.Less(n.Ledger.Hard.Promised) {
+		n.higherPromiseAt = n.W.Now
+	}
+}
+
+// followsSince reports whether the bounds on delays apply to n for the period from t until now.
+func (n *node) followsSince(t int64) bool {
+	return n.checker.overload.stableSince(t) && n.higherPromiseAt < t
 }
 
 // checkDelays checks the lag of a node and the requests that wait there.
 func (n *node) checkDelays() {
 	w, s := n.W, &n.checker.overload
-	lagAt := func(t int64) time.Duration { return min(s.byMaster.lag(n, t), time.Duration(t-s.masterSince)) }
+	since := max(s.masterSince, n.higherPromiseAt)
+	lagAt := func(t int64) time.Duration { return min(s.byMaster.lag(n, t), time.Duration(t-since)) }
 	if n.Slowness() <= moderateSlowness {
 		// The master slows down at a lag of 0.5 s, plus two heartbeats for measuring and reporting it. The follower
 		// then still needs up to 1.7 times as long for that backlog, which makes 1.5 s.
@@ -127,7 +135,7 @@ func (n *node) checkDelays() {
 	}
 	for _, r := range n.Waiting {
 		switch waited := time.Duration(w.Now - r.Sent); {
-		case !s.stableSince(r.Sent):
+		case !n.followsSince(r.Sent):
 		case r.Renews:
 			w.Report(checkKeepAliveDelay(n.Seat, waited))
 		case r.Load != nil:
@@ -161,7 +169,7 @@ func (c *Checker) checkThroughput() {
 // checkServed checks an acknowledged update of a cluster.LoadClient.
 func (n *node) checkServed(r *cluster.Request) {
 	w, s := n.W, &n.checker.overload
-	if !s.stableSince(r.Sent) || int(r.Instance) > len(s.chosen) { // commit-is-chosen reports the latter
+	if !n.followsSince(r.Sent) || int(r.Instance) > len(s.chosen) { // commit-is-chosen reports the latter
 		return
 	}
 	w.Report(checkDeadline(n.Seat, "chosen", time.Duration(s.chosen[r.Instance-1]-r.Sent), deadline(w)))
@@ -194,7 +202,7 @@ func (n *node) checkOverloadError(r *cluster.Request, err error) {
 	if !errors.Is(err, replica.ErrBusy) || r.Load == nil || deadline(w) == 0 {
 		return
 	}
-	if s.stableSince(r.Sent) {
+	if n.followsSince(r.Sent) {
 		waited := time.Duration(w.Now - r.Sent)
 		w.Report(checkDeadline(n.Seat, "refused", waited, deadline(w)))
 		w.Report(checkRefusalNeeded(n.Seat, waited, deadline(w), n.checker.overloads(r.Load.User)))

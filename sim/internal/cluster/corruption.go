@@ -115,6 +115,7 @@ func (n *Node) applyCorruption(class config.Fault, at *Corruption, h *Impact, id
 	}
 	w.Counts[class]++
 	n.MarkCorrupted(at.Deleted || at.Truncated)
+	n.MarkFileCorrupted(at.Path)
 	w.Checks.DiskCorrupted(n)
 	w.Line(trace.Disk, n.Id(), "%v at offset %d of %s", class, at.Off, at.Path)
 	n.Exempt(h.Exemption)
@@ -130,6 +131,14 @@ func (n *Node) MarkCorrupted(cut bool) {
 	n.Ledger.EverDamaged = true
 	if cut {
 		n.filesCutIn = n.Life
+	}
+}
+
+// MarkFileCorrupted records which file a corruption has hit. For a lost write, the file is known only
+// some time after the call of MarkCorrupted.
+func (n *Node) MarkFileCorrupted(path string) {
+	if path == StorePath {
+		n.storeCorrupted = true
 	}
 }
 
@@ -298,6 +307,7 @@ func (n *Node) armLostWrite(class config.Fault, id choice.Identity) {
 			w.TookEffect(cause)
 			w.TookEffect(id)
 		}
+		n.MarkFileCorrupted(op.Path)
 		if class == config.FaultLostWrite || !ok {
 			return simdisk.Landing{Kind: simdisk.Nowhere}
 		}
@@ -305,6 +315,7 @@ func (n *Node) armLostWrite(class config.Fault, id choice.Identity) {
 		if h := n.AssessImpact(&to); h.Undetectable || strings.HasPrefix(op.Path, to.Path) {
 			return simdisk.Landing{Kind: simdisk.Nowhere}
 		}
+		n.MarkFileCorrupted(to.Path)
 		return simdisk.Landing{Kind: simdisk.Elsewhere, Path: to.Path, Off: to.Off}
 	})
 }

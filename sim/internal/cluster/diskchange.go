@@ -34,6 +34,7 @@ func (n *Node) SetDisk(d *simdisk.Mem, holds *oracle.Ledger) {
 	w.Checks.DiskChanged(n)
 	n.Damaged = holds.Damaged
 	n.Corrupted = false
+	n.storeCorrupted = false
 	n.lostWrite = nil
 	n.Exemption = NotExempt
 	n.losses = logLosses{}

@@ -148,7 +148,8 @@ func (n *Node) observeSync(sync func() error) error {
 // observedFile passes the syncs of a file through observeSync.
 type observedFile struct {
 	disk.File
-	n *Node
+	n    *Node
+	path string
 }
 
 // Sync implements disk.File.

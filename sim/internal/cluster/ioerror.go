@@ -32,7 +32,7 @@ func (n *Node) armIOError(id choice.Identity) {
 //
 // A node cannot tell a failed read from an unreadable sector, and takes any failure to open its files for damage. Both
 // therefore count as corruption, and need room in the loss budget.
-func (n *Node) failOp(op string, reads bool) error {
+func (n *Node) failOp(op, path string, reads bool) error {
 	w := n.W
 	if n.ioErrorIn == 0 {
 		return nil
@@ -46,6 +46,7 @@ func (n *Node) failOp(op string, reads bool) error {
 			return nil
 		}
 		n.MarkCorrupted(false)
+		n.MarkFileCorrupted(path)
 		n.Exempt(ExemptNeedsRepair)
 	}
 	n.MayStop = true
@@ -57,7 +58,7 @@ func (n *Node) failOp(op string, reads bool) error {
 
 // ReadAt implements disk.File.
 func (f *observedFile) ReadAt(p []byte, off int64) (int, error) {
-	if err := f.n.failOp("read", true); err != nil {
+	if err := f.n.failOp("read", f.path, true); err != nil {
 		return 0, err
 	}
 	return f.File.ReadAt(p, off)
@@ -65,7 +66,7 @@ func (f *observedFile) ReadAt(p []byte, off int64) (int, error) {
 
 // WriteAt implements disk.File.
 func (f *observedFile) WriteAt(p []byte, off int64) (int, error) {
-	if err := f.n.failOp("write", false); err != nil {
+	if err := f.n.failOp("write", f.path, false); err != nil {
 		return 0, err
 	}
 	return f.File.WriteAt(p, off)
@@ -73,7 +74,7 @@ func (f *observedFile) WriteAt(p []byte, off int64) (int, error) {
 
 // Truncate implements disk.File.
 func (f *observedFile) Truncate(size int64) error {
-	if err := f.n.failOp("truncate", false); err != nil {
+	if err := f.n.failOp("truncate", f.path, false); err != nil {
 		return err
 	}
 	return f.File.Truncate(size)
@@ -81,7 +82,7 @@ func (f *observedFile) Truncate(size int64) error {
 
 // Remove implements disk.Disk.
 func (t *tap) Remove(path string) error {
-	if err := t.n.failOp("remove", false); err != nil {
+	if err := t.n.failOp("remove", path, false); err != nil {
 		return err
 	}
 	return t.Mem.Remove(path)

@@ -85,6 +85,7 @@ type diskFaultState struct {
 	Damaged         bool        // the disk is corrupt and has not been repaired yet
 	filesCutIn      uint32      // latest process during or after which a file or a write was lost
 	Corrupted       bool        // the disk was ever corrupted
+	storeCorrupted  bool        // the store file on this disk was ever corrupted or deleted
 	lostWrite       *Corruption // location of a write that a sync silently lost, or nil
 	Exemption       exemption   // reason why the node need not converge
 	LateSyncError   bool        // a sync may have falsely succeeded since the log was opened

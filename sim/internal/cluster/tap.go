@@ -54,7 +54,7 @@ func (n *Node) Scan() (found *oracle.Violation) {
 // is useless without the store file for which it was created, so a node discards it if that file is corrupt or lost.
 func (n *Node) replacesUnusedLog(b *oracle.Batch) bool {
 	l := n.Ledger
-	return b.Header && !l.Incarnation.IsZero() && l.Incarnation != b.Incarnation && l.Genesis == nil && n.Corrupted
+	return b.Header && !l.Incarnation.IsZero() && l.Incarnation != b.Incarnation && l.Genesis == nil && n.storeCorrupted
 }
 
 // forgetLog resets the ledger to that of an empty log directory. The disk remains corrupt.
@@ -68,7 +68,7 @@ func (n *Node) forgetLog() {
 
 // Open implements disk.Disk.
 func (t *tap) Open(path string) (disk.File, error) {
-	if err := t.n.failOp("open", true); err != nil {
+	if err := t.n.failOp("open", path, true); err != nil {
 		return nil, err
 	}
 	f, err := t.Mem.Open(path)
@@ -77,7 +77,7 @@ func (t *tap) Open(path string) (disk.File, error) {
 
 // Create implements disk.Disk.
 func (t *tap) Create(path string) (disk.File, error) {
-	if err := t.n.failOp("create", false); err != nil {
+	if err := t.n.failOp("create", path, false); err != nil {
 		return nil, err
 	}
 	f, err := t.Mem.Create(path)
@@ -91,7 +91,7 @@ func (t *tap) Create(path string) (disk.File, error) {
 // Rename implements disk.Disk. When a segment is replaced by its compressed form, batches that were
 // corrupt remain marked as lost.
 func (t *tap) Rename(oldPath, newPath string) error {
-	if err := t.n.failOp("rename", false); err != nil {
+	if err := t.n.failOp("rename", newPath, false); err != nil {
 		return err
 	}
 	if segment, tlx, ok := SegmentOf(newPath); ok && tlx {
@@ -121,7 +121,7 @@ func (t *tap) wrap(f disk.File, path string) disk.File {
 	if f == nil {
 		return nil
 	}
-	f = &observedFile{f, t.n}
+	f = &observedFile{f, t.n, path}
 	if path == StorePath {
 		return &storeFile{f, t.n}
 	}
