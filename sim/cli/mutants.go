@@ -178,8 +178,9 @@ func (b *bug) detectedBy(fired []string) bool {
 // the injected bug.
 const ownRule = "own-rule"
 
-// mutantTimeout limits each run, because an injected bug can cause an infinite loop.
-const mutantTimeout = 3 * time.Minute
+// mutantTimeout limits each run, because an injected bug can cause an infinite loop. It must suffice to compile
+// a Go test with an empty build cache, and for that test to detect a deadlock, which takes two minutes.
+const mutantTimeout = 10 * time.Minute
 
 var (
 	// firedCheck matches the name of a failed check or scenario at the start of a report.
