@@ -432,6 +432,29 @@ func TestExceptions_AnEarlierDivergenceExcusesNothingWithoutADispute(t *testing.
 	require.False(t, s.DisputeUndecidable())
 }
 
+func TestSizeLimit_AwaitsNoMeasurementOnlyDuringAnUndecidableDispute(t *testing.T) {
+	o := stage.Options(3)
+	o.SizeLimit = 1
+	o.FreezeEntries = 1
+	s := newStage(o)
+	master := inspect(s.Boot())
+	s.Wait(10)
+	away := s.Nodes[2] // has no limit
+	require.NotEqual(t, away.Seat, master.Seat)
+	s.Crash(away)
+	master.WillDiverge = true
+	s.Write(master.Node, nil)
+	s.Until("both nodes stop serving", 100, func() bool {
+		return s.Status(s.Nodes[0]).Verdict == core.VerdictUnverified && s.Status(s.Nodes[1]).Verdict == core.VerdictUnverified
+	})
+	require.Nil(t, s.Failure)
+
+	l := liveness{W: s.World, checker: master.checker}
+	require.True(t, l.awaitsSizes(), "the third node can still decide the dispute")
+	away.Excluded = true
+	require.False(t, l.awaitsSizes())
+}
+
 func TestExceptions_AnEstimateExcusesOnlyIfItIsOldAndAClockIsWrong(t *testing.T) {
 	for _, c := range []struct {
 		age            time.Duration

@@ -161,12 +161,9 @@ func (l *liveness) observeDispute() {
 	l.undecidable = undecidable
 }
 
-// stoppedByDispute reports whether a required node serves no requests because of a dispute that only an operator
-// can decide.
-func (l *liveness) stoppedByDispute() bool {
-	return l.W.DisputeUndecidable() && slices.ContainsFunc(l.required(), func(n *node) bool {
-		return n.IsRunning() && n.Status().Verdict == core.VerdictUnverified
-	})
+// stoppedByDispute reports whether n serves no requests because of a dispute that only an operator can decide.
+func (n *node) stoppedByDispute() bool {
+	return n.W.DisputeUndecidable() && n.IsRunning() && n.Status().Verdict == core.VerdictUnverified
 }
 
 // obstruction returns the time by which a permanently faulty or diverged node may delay recovery.
@@ -307,7 +304,7 @@ func (l *liveness) Probe() {
 // pollQuiescence waits until the idle cluster has been observed for long enough and then runs the
 // idle checks. Afterwards, either fault injection resumes or the run ends.
 func (l *liveness) pollQuiescence() {
-	if l.stoppedByDispute() {
+	if slices.ContainsFunc(l.required(), (*node).stoppedByDispute) {
 		l.expired("", "")
 		return
 	}

@@ -79,7 +79,8 @@ func checkSizeRefusal(seat core.Seat, u command.Update, refused, exceeded bool, 
 func (l *liveness) awaitsSizes() bool {
 	w := l.W
 	limited := slices.DeleteFunc(l.required(), func(n *node) bool {
-		return w.Opts.SizeLimitOf(n.Seat) == 0 || w.Opts.Witnesses.Has(n.Seat) // a witness serves no clients
+		servesNoClients := w.Opts.Witnesses.Has(n.Seat) || n.stoppedByDispute()
+		return w.Opts.SizeLimitOf(n.Seat) == 0 || servesNoClients
 	})
 	var outdated *oracle.Violation
 	for _, n := range limited {
