@@ -498,6 +498,22 @@ func TestExceptions_ADivergedSnapshotIsExcusedOnlyWithoutACorrectQuorum(t *testi
 	}
 }
 
+func TestExceptions_ACorrectLearnerMayBeOutvotedOnlyIfAllVotersHaveDiverged(t *testing.T) {
+	for _, diverged := range []int{2, 3} {
+		o := stage.Options(4)
+		o.Learners = core.SeatSet(0).With(3)
+		s := newStage(o)
+		s.Boot()
+		for _, n := range s.Nodes[:diverged] {
+			n.Diverged = true
+		}
+		learner := s.Nodes[3]
+		require.NoError(t, learner.Machine.Reset("diverged"))
+		require.Equal(t, diverged == 3, learner.Diverged)
+		require.Equal(t, diverged == 3, s.Exceptions[exception.DivergedMajority.Name] > 0)
+	}
+}
+
 // A node's own disk is never a reason to set its files aside.
 func TestTrueConflict_HasNoExceptionForDiskFaults(t *testing.T) {
 	n := inspect(newStage(stage.Options(3)).Boot())

@@ -95,11 +95,29 @@ func (n *Node) InheritDivergence(marked bool) {
 	n.Diverged = true
 	w.Line(trace.Disk, n.Id(), "diverges: installs the snapshot of a diverged store")
 	outvoted := !marked && w.Opts.OldVersion > 0 && !w.Budget.Recoverable(w.Budget.Unavailable(), n, LosesNothing)
-	if w.Exceptions.Waive(exception.DivergedMajority, outvoted || w.Voters()&^w.Budget.Diverged() == 0) {
-		w.TraceCluster(trace.World, -1, "the run ends, because too few correct stores are left")
-		w.Done = true
+	if w.Exceptions.Waive(exception.DivergedMajority, outvoted || w.allVotersDiverged()) {
+		w.endWithTooFewCorrectStores()
 	}
 }
+
+// noteOutvoted records that the node is about to give up its store, because the voters agree on another state.
+// A learner does so even with a correct store if an operator has removed the last correct voter. It can then only
+// copy the diverged state, so the run ends.
+func (n *Node) noteOutvoted() {
+	w := n.W
+	if !n.Diverged && w.Exceptions.Waive(exception.DivergedMajority, w.allVotersDiverged()) {
+		n.Diverged = true
+		w.Line(trace.Disk, n.Id(), "diverges: gives up a correct store")
+		w.endWithTooFewCorrectStores()
+	}
+}
+
+func (w *World) endWithTooFewCorrectStores() {
+	w.TraceCluster(trace.World, -1, "the run ends, because too few correct stores are left")
+	w.Done = true
+}
+
+func (w *World) allVotersDiverged() bool { return w.Voters()&^w.Budget.Diverged() == 0 }
 
 // DisputeUndecidable reports whether a store has diverged, and too few correct stores count in the comparison
 // of digests to outvote it. A permanently faulty node may be unable to take part. The cluster must then wait

@@ -116,6 +116,12 @@ func (m *machine) Adopt(i core.Incoming) error {
 	return m.Store.Adopt(i)
 }
 
+// Reset implements core.StateMachine.
+func (m *machine) Reset(label string) error {
+	m.n.noteOutvoted()
+	return m.Store.Reset(label)
+}
+
 // Discard implements core.StateMachine.
 func (m *machine) Discard() error {
 	newest, _ := m.Checkpoints()
