@@ -163,27 +163,29 @@ func (c *checkpointer) storeIsMostlyUnused() bool {
 // schedules a retry. Damage begins a repair, and any other error stops the node.
 func (c *checkpointer) finishSlice(now core.Time, s core.Slice) {
 	c.slices++
-	err := c.r.sm.FinishSlice(s)
-	if errors.Is(err, core.ErrStoreDamaged) && !errors.Is(err, disk.ErrFull) {
-		c.r.repair.store.noteHalted(now, err, false)
-		return
-	}
-	if err != nil && !errors.Is(err, disk.ErrFull) {
-		c.r.stopping.fail(now, fmt.Errorf("stopping because the store could not be written: %w", err))
-		return
-	}
-	if err != nil {
+	switch err := c.r.sm.FinishSlice(s); {
+	case err == nil:
+		c.paceSlices(now)
+	case errors.Is(err, disk.ErrFull):
 		if c.immutable != 0 { // a node can keep up without compacting its store file
 			c.r.discarder.noteWrite(now, forCheckpoint, err)
 		}
 		c.r.space.noteDiskFull(now)
 		c.nextSliceAt = now.Add(diskFullRetry)
-	} else {
-		c.paceSlices(now)
+	case errors.Is(err, core.ErrStoreDamaged):
+		c.r.repair.store.noteHalted(now, err, false)
+	default:
+		c.r.stopping.fail(now, fmt.Errorf("stopping because the store could not be written: %w", err))
+		return
 	}
-	if !c.r.applier.busy() && !c.r.repair.store.readOnly {
+	// Even a failed job may have made enough progress to end a wait for memory.
+	switch {
+	case c.r.applier.busy(): // the end of the apply job refreshes the status
+	case c.r.repair.store.readOnly:
+		c.r.memoryFull = c.r.sm.Full()
+	default:
 		c.r.applier.renewView()
-		c.r.noteApplied(now) // even a failed job may have freed memory
+		c.r.noteApplied(now)
 	}
 }
 
