@@ -455,6 +455,24 @@ func TestSizeLimit_AwaitsNoMeasurementOnlyDuringAnUndecidableDispute(t *testing.
 	require.False(t, l.awaitsSizes())
 }
 
+func TestCheckpointDelay_StartsAgainOnlyAfterACheckpointOfTheChanges(t *testing.T) {
+	o := stage.Options(1)
+	o.Period = 20
+	s := newStage(o)
+	n := inspect(s.Boot())
+	writeAndObserve := func() int64 {
+		s.WriteMany(1)
+		n.recordDirty()
+		return n.retention.dirtySince
+	}
+	first := writeAndObserve()
+	require.Positive(t, first)
+	s.Wait(1)
+	require.Equal(t, first, writeAndObserve())
+	s.Wait(30)
+	require.Greater(t, writeAndObserve(), first)
+}
+
 func TestExceptions_AnEstimateExcusesOnlyIfItIsOldAndAClockIsWrong(t *testing.T) {
 	for _, c := range []struct {
 		age            time.Duration

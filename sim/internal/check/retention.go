@@ -26,6 +26,8 @@ type retentionState struct {
 	changedAt  int64 // when the set of removable segments last changed
 	removed    int   // number of removed files at that time
 	dirtySince int64 // when uncheckpointed changes were first seen, or 0
+	// dirtyThrough is the applied index at the time dirtySince.
+	dirtyThrough core.Instance
 }
 
 // recordFetch records that a peer has requested chosen entries from the node.
@@ -124,11 +126,17 @@ const segmentMagic = "ARKTLOG\n"
 // recordDirty records when an idle node was first seen with changes for which no checkpoint is
 // scheduled. This can happen after the workload has stopped, because a new master may commit a
 // value that was chosen long ago.
+//
+// The time starts again once a checkpoint covers those changes. A learner may apply each freeze point
+// together with the entries after it, and is then never seen without changes.
 func (n *node) recordDirty() {
 	if !n.Up || n.Machine == nil || !n.Machine.Dirty() {
 		n.retention.dirtySince = 0
-	} else if n.retention.dirtySince == 0 {
+		return
+	}
+	if newest, _ := n.Machine.Checkpoints(); n.retention.dirtySince == 0 || newest >= n.retention.dirtyThrough {
 		n.retention.dirtySince = n.W.Now
+		n.retention.dirtyThrough = n.Machine.Applied()
 	}
 }
 
