@@ -532,6 +532,19 @@ func TestExceptions_ACorrectLearnerMayBeOutvotedOnlyIfAllVotersHaveDiverged(t *t
 	}
 }
 
+func TestExceptions_ARestoredStoreCountsAsDivergedOnlyIfItsImageDoes(t *testing.T) {
+	for _, diverged := range []bool{false, true} {
+		s := newStage(stage.Options(1))
+		n := s.Boot()
+		n.Diverged = diverged
+		image := n.TakeImage()
+		n.Diverged = !diverged
+		s.Crash(n)
+		s.RollBack(image)
+		require.Equal(t, diverged, n.Diverged)
+	}
+}
+
 // A node's own disk is never a reason to set its files aside.
 func TestTrueConflict_HasNoExceptionForDiskFaults(t *testing.T) {
 	n := inspect(newStage(stage.Options(3)).Boot())

@@ -211,11 +211,19 @@ type Image struct {
 	ledger      *oracle.Ledger
 	truth       *Truth
 	diskChanges int
+	diverged    bool // the store may have diverged, even if the node has repaired its own since
 }
 
 // TakeImage returns a copy of the node's disk, which must be healthy.
 func (n *Node) TakeImage() Image {
-	return Image{node: n, disk: n.DurableImage(), ledger: n.Ledger.Clone(), truth: n.Truth, diskChanges: n.DiskChanges}
+	return Image{node: n, disk: n.DurableImage(), ledger: n.Ledger.Clone(), truth: n.Truth, diskChanges: n.DiskChanges,
+		diverged: n.Diverged}
+}
+
+// installImage replaces the disk of a stopped node with an image.
+func (n *Node) installImage(image Image) {
+	n.SetDisk(image.disk, image.ledger)
+	n.Diverged = image.diverged
 }
 
 // beginRollback takes images of the disks of a majority, and restores them later. It may first cut
@@ -347,7 +355,7 @@ func (w *World) RollBack(images ...Image) {
 		w.Line(trace.Disk, n.Id(), "disk rolled back to instance %d from instance %d", image.ledger.Last, n.Ledger.Last)
 		image.ledger.RolledBack = true
 		image.ledger.HeldAtRollback = nil
-		n.SetDisk(image.disk, image.ledger)
+		n.installImage(image)
 		n.Ledger.Join(t.Log)
 	}
 	for _, n := range w.Nodes {

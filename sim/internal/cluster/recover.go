@@ -116,7 +116,7 @@ func (w *World) returnWhenSpare(old Image) {
 func (n *Node) Restore(image Image) {
 	n.ReplaceDisk()
 	n.join(image.truth)
-	n.SetDisk(image.disk, image.ledger)
+	n.installImage(image)
 }
 
 // recoverWhenRunning runs the recovery with random options. It waits for the survivor to run,

@@ -181,7 +181,7 @@ func (r *Reference) matches(what string, got *kvstore.View, withUsers bool) *Vio
 	}
 	switch {
 	case got.Chain() != chain:
-		return differs("the hash chain is %x, but the chosen values produce %x", got.Chain(), chain)
+		return differs("the hash chain is %v, but the chosen values produce %v", got.Chain(), chain)
 	case !bytes.Equal(c.policy, want.policy):
 		return differs("the users are %q, but the chosen values produce %q", c.policy, want.policy)
 	case c.keys != want.keys:
