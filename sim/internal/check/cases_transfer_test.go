@@ -20,6 +20,12 @@ var transferCases = []oracle.Case{
 		after.Install.Running = !flawed
 		return checkOfferAccepted(0, &core.SnapshotOffer{Instance: 9}, &before, &after)
 	}},
+	{Flaw: "a halted node ignores an offer after its own data has failed it", Run: func(flawed bool) *oracle.Violation {
+		s := replica.Status{Role: core.RoleFollower, Rebuilding: true}
+		s.Repair.Store.Damage = "a corrupt page"
+		s.Repair.NeedsSnapshot = flawed
+		return checkOfferAccepted(0, &core.SnapshotOffer{Instance: 9}, &s, &s)
+	}},
 	{Flaw: "a peer that has no snapshot it can read is asked again", Run: func(flawed bool) *oracle.Violation {
 		var t snapshotTransfer
 		first := t.CheckRequest(0, 1, &core.SnapshotFetch{})

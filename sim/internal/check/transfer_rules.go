@@ -20,11 +20,11 @@ type snapshotTransfer struct {
 }
 
 // checkOfferAccepted checks that a node starts to install an offered snapshot that is newer than
-// its state. The node may ignore the offer if it is a master or candidate, or is already installing
-// a snapshot or a store that it has repaired from its own data. It may also reject the message, or
+// its state. The node may ignore the offer if it is a master or candidate, is already installing
+// a snapshot, or is repairing its store from its own data. It may also reject the message, or
 // decline the offer, provided that its status counts that decision.
 func checkOfferAccepted(seat core.Seat, m *core.SnapshotOffer, before, after *replica.Status) *oracle.Violation {
-	repairsItself := before.Repair.Store.Damage != "" && !before.Rebuilding
+	repairsItself := before.Repair.Store.Damage != "" && (!before.Rebuilding || !before.Repair.NeedsSnapshot)
 	needs := before.Role < core.RoleCandidate && !before.Install.Running && !repairsItself && m.Instance > before.Applied
 	if !needs || after.Install.Running || totalRefused(before) != totalRefused(after) || before.Install.Declined != after.Install.Declined {
 		return nil
