@@ -16,8 +16,8 @@ type InstallJob struct {
 	w              *writer
 	snapshot       core.Instance
 	state          core.HardState
-	oldLog         *ReadJob // locates entries in the segments being replaced
-	last           core.Instance
+	oldLog         *ReadJob       // locates entries in the segments being replaced
+	last           core.Instance  // last instance to copy, which may be a chosen one whose entry is lost
 	copied         core.Instance  // highest instance that the snapshot or the new segment holds so far
 	writtenHoles   []hole         // lost batches already recorded in the new segment
 	writtenUnknown []core.Unknown // unreadable entries already recorded in the new segment
@@ -54,7 +54,8 @@ func (l *Log) NextInstall(s core.Instance, setting []byte) *InstallJob {
 	l.lendWriter()
 	l.w.setting = laterSetting(l.w.setting, setting)
 	l.w.oldest = l.w.id.newest + 1
-	l.installing = &InstallJob{w: l.w, snapshot: s, state: state, oldLog: read, last: l.last, hasReserve: l.space.hasReserve}
+	l.installing = &InstallJob{w: l.w, snapshot: s, state: state, oldLog: read, last: max(l.last, state.Commit),
+		hasReserve: l.space.hasReserve}
 	return l.installing
 }
 
@@ -126,9 +127,6 @@ func (j *InstallJob) carry() error {
 		r.through = j.last
 		r.maxBytes = noByteLimit
 		err := unreadableSector(from, r.locate(&files))
-		if errors.Is(err, ErrNotHeld) {
-			continue
-		}
 		if err == nil {
 			err = j.carryHoles(r.damage.holes)
 		}

@@ -96,6 +96,48 @@ func TestCommitIndexOfCopiedEntriesFallsBackIfTheyAreLost(t *testing.T) {
 	}
 }
 
+// A checkpoint covers a lost entry at the end of the log, and an older store later replaces that checkpoint.
+// The node then needs the entry. It repairs a damaged log, but exits if a chosen entry is merely absent.
+func TestLossOfTheLastChosenEntryIsReportedAsDamage(t *testing.T) {
+	losses := map[string][]int64{"identified by the next header": {3}, "in a lost batch": {3, 4}}
+	for name, pages := range losses {
+		t.Run(name, func(t *testing.T) {
+			d := simdisk.NewMem(0)
+			l, _ := mustOpen(t, d, options())
+			genesis := core.Record{Kind: core.RecordGenesis, Bytes: core.EncodeGenesis(nil, testGenesis())}
+			appendSync(t, l, 1, promised(1, 1), genesis, accepted(1, 1, "a"))
+			appendSync(t, l, 2, promised(1, 1), accepted(2, 1, "b"))
+			appendSync(t, l, 3, promised(2, 2))
+			appendSync(t, l, 4, promised(3, 2))
+			appendSync(t, l, 5, promised(4, 2))
+			path := "log/" + segmentName(l.newest().number)
+			require.NoError(t, l.Close())
+			for _, page := range pages {
+				require.NoError(t, d.Flip(path, page*pageBytes+9, 1))
+			}
+			o := options()
+			o.Checkpoint = 2
+			l, _ = mustOpen(t, d, o)
+			appendSync(t, l, 1, promised(4, 2), core.Record{Kind: core.RecordHealed, Instance: 2})
+			_, err := read(t, l, 2, 2, noByteLimit)
+			require.ErrorIs(t, err, ErrDamaged)
+
+			rewrite := l.NextRewrite(1, nil, nil)
+			rewrite.Run()
+			_, err = l.FinishRewrite(rewrite)
+			require.ErrorAs(t, err, new(*UnavailableError))
+
+			install := l.NextInstall(1, nil)
+			install.Run()
+			require.NoError(t, l.FinishInstall(install))
+			_, err = read(t, l, 2, 2, noByteLimit)
+			require.ErrorIs(t, err, ErrDamaged)
+			_, err = read(t, l, 3, 3, noByteLimit)
+			require.ErrorIs(t, err, ErrNotHeld)
+		})
+	}
+}
+
 // Both records become unknown, whether an installation or Open rewrites the batch. The intact
 // records between them are copied.
 func TestTwoCorruptRecordsInABatch(t *testing.T) {

@@ -151,6 +151,9 @@ func (j *ReadJob) read(files *openFiles) error {
 	if err := j.locate(files); err != nil {
 		return err
 	}
+	if len(j.best) == 0 { // the index also omits entries that were lost at the end of the log
+		return j.damage.checkServable(j.from, location{})
+	}
 	bytes := 0
 	for k, loc := range j.best {
 		i := j.from + core.Instance(k)
@@ -204,7 +207,7 @@ func (j *ReadJob) queuedReplacement(i core.Instance, loc location) (newest *core
 }
 
 // locate fills j.best with the location of the highest-ballot entry for each instance in a range
-// that starts at j.from.
+// that starts at j.from. The range is empty if the index has no entry from there on.
 func (j *ReadJob) locate(files *openFiles) error {
 	extents := j.extents
 	if j.tail.end != 0 {
@@ -235,7 +238,7 @@ func (j *ReadJob) locate(files *openFiles) error {
 	}
 	through = min(through, j.through, j.from+maxReadEntries-1)
 	if j.from == 0 || through < j.from {
-		return fmt.Errorf("%w: %d", ErrNotHeld, j.from)
+		return nil
 	}
 	j.best = make([]location, through-j.from+1)
 	for _, ext := range candidates {
