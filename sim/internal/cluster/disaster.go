@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
@@ -204,28 +203,6 @@ func (w *World) NodesIn(set core.SeatSet) (nodes []*Node) {
 	return nodes
 }
 
-// An Image is a copy of the durable contents of a node's disk.
-type Image struct {
-	node        *Node
-	disk        *simdisk.Mem
-	ledger      *oracle.Ledger
-	truth       *Truth
-	diskChanges int
-	diverged    bool // the store may have diverged, even if the node has repaired its own since
-}
-
-// TakeImage returns a copy of the node's disk, which must be healthy.
-func (n *Node) TakeImage() Image {
-	return Image{node: n, disk: n.DurableImage(), ledger: n.Ledger.Clone(), truth: n.Truth, diskChanges: n.DiskChanges,
-		diverged: n.Diverged}
-}
-
-// installImage replaces the disk of a stopped node with an image.
-func (n *Node) installImage(image Image) {
-	n.SetDisk(image.disk, image.ledger)
-	n.Diverged = image.diverged
-}
-
 // beginRollback takes images of the disks of a majority, and restores them later. It may first cut
 // off the other nodes, which are then behind the images instead of ahead of them.
 //
@@ -275,7 +252,7 @@ func (d *Disaster) beginRollback() {
 func (d *Disaster) mayRestore(images []Image) bool {
 	var most core.SeatSet
 	for _, image := range images {
-		if image.node.DiskChanges != image.diskChanges {
+		if image.DiskReplaced() {
 			return false
 		}
 		most = most.With(image.node.Seat)
@@ -352,10 +329,10 @@ func (w *World) RollBack(images ...Image) {
 	w.Counts[config.FaultRollbackMost]++
 	for _, image := range images {
 		n := image.node
-		w.Line(trace.Disk, n.Id(), "disk rolled back to instance %d from instance %d", image.ledger.Last, n.Ledger.Last)
-		image.ledger.RolledBack = true
-		image.ledger.HeldAtRollback = nil
-		n.installImage(image)
+		w.Line(trace.Disk, n.Id(), "disk rolled back to instance %d from instance %d", image.Ledger.Last, n.Ledger.Last)
+		image.Ledger.RolledBack = true
+		image.Ledger.HeldAtRollback = nil
+		n.InstallImage(image)
 		n.Ledger.Join(t.Log)
 	}
 	for _, n := range w.Nodes {

@@ -43,6 +43,35 @@ func (n *Node) SetDisk(d *simdisk.Mem, holds *oracle.Ledger) {
 	n.Unopened = true
 }
 
+// An Image is a copy of the durable contents of a node's disk.
+type Image struct {
+	// Ledger records the contents of the image.
+	Ledger *oracle.Ledger
+
+	node        *Node
+	disk        *simdisk.Mem
+	truth       *Truth
+	diskChanges int
+	diverged    bool // the store may have diverged, even if the node has repaired its own since
+}
+
+// TakeImage returns a copy of the node's disk, which must be healthy.
+func (n *Node) TakeImage() Image {
+	return Image{Ledger: n.Ledger.Clone(), node: n, disk: n.DurableImage(), truth: n.Truth, diskChanges: n.DiskChanges,
+		diverged: n.Diverged}
+}
+
+// DiskReplaced reports whether the node has received another disk since the image was taken.
+func (image Image) DiskReplaced() bool {
+	return image.node.DiskChanges != image.diskChanges
+}
+
+// InstallImage replaces the disk of a stopped node with an image.
+func (n *Node) InstallImage(image Image) {
+	n.SetDisk(image.disk, image.Ledger)
+	n.Diverged = image.diverged
+}
+
 // ReplaceDisk gives the node an empty disk.
 func (n *Node) ReplaceDisk() {
 	n.SetDisk(n.W.newDisk(), oracle.NewLedger(n.Seat))

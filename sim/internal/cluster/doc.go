@@ -53,7 +53,7 @@
 //	corruption.go, repair.go       corruption of stored data, also in the logs of several nodes at once
 //	divergence.go                  a node that applies an update differently from the others
 //	hostile.go                     forged messages from a former member
-//	diskchange.go, members.go      disk replacement and membership changes
+//	diskchange.go, members.go      disk images, disk replacement and membership changes
 //	disaster.go, branches.go       a rolled-back or lost majority, and the branches that result
 //	recover.go                     recovery from a lost majority
 //	quietperiod.go                 temporary stops of all faults

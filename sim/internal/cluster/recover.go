@@ -116,7 +116,7 @@ func (w *World) returnWhenSpare(old Image) {
 func (n *Node) Restore(image Image) {
 	n.ReplaceDisk()
 	n.join(image.truth)
-	n.installImage(image)
+	n.InstallImage(image)
 }
 
 // recoverWhenRunning runs the recovery with random options. It waits for the survivor to run,
@@ -164,7 +164,7 @@ func (w *World) Recover(n *Node, r Recovery) {
 	var ledgers []*oracle.Ledger
 	sources = slices.DeleteFunc(sources, func(i Image) bool { return i.truth != old })
 	for _, source := range sources {
-		ledgers = append(ledgers, source.ledger)
+		ledgers = append(ledgers, source.Ledger)
 	}
 	values := old.Log.Salvage(ledgers)
 	if len(values) == 0 {

@@ -152,7 +152,7 @@ var (
 	})
 	DivergedMajority = define(Exception{
 		Name:   "diverged-majority",
-		Checks: []string{"same-state", "liveness"},
+		Checks: []string{"same-state", "liveness", "size-limit"},
 		Rule:   "The cluster repairs a diverged store. The run ends instead.",
 		Period: "At the deadline for recovery, if the correct stores form no quorum without unverified copies, even " +
 			"if the diverged store has been lost. Earlier only if every voter has the diverged state, or if a run " +

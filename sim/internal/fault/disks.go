@@ -42,14 +42,13 @@ func unmount(w *cluster.World, n *cluster.Node, span int64) {
 	}
 	w.Counts[config.FaultUnmounted]++
 	takeDown(w, n, "disk is unmounted")
-	own := n.DurableImage()
-	holds := n.Ledger.Clone()
+	own := n.TakeImage()
 	n.ReplaceDisk()
 	exchanged := n.DiskChanges
 	w.Later(span*3/2, func() {
 		if n.DiskChanges == exchanged && (w.Budget.MayLoseDisk(n) || w.Budget.Unavailable() == n.Self() && !w.Nemesis.Swapped().Has(n.Seat)) {
 			takeDown(w, n, "original disk is mounted again")
-			n.SetDisk(own, holds)
+			n.InstallImage(own)
 		}
 	})
 }

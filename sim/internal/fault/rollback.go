@@ -2,7 +2,6 @@ package fault
 
 import (
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
@@ -22,10 +21,7 @@ func rollBack(w *cluster.World, n *cluster.Node, span int64) {
 		return
 	}
 	cause := w.Unapplied("the disk cannot be restored safely when the fault ends")
-	image := n.DurableImage()
-	was := n.Ledger.Clone()
-	astray := n.Diverged
-	exchanged := n.DiskChanges
+	image := n.TakeImage()
 	w.Push(cluster.Event{At: w.Now + span, Kind: cluster.EvScript, Run: func() {
 		if w.Healed || !n.Up || !mayRollBack(w, n) {
 			return
@@ -33,10 +29,10 @@ func rollBack(w *cluster.World, n *cluster.Node, span int64) {
 		n.Deaths++
 		n.DieAs("disk is about to be rolled back", false)
 		w.Push(cluster.Event{At: w.Now + leaseExpiryPeriods*int64(w.Opts.Lease), Kind: cluster.EvScript, Run: func() {
-			if !n.Up && !w.Healed && n.DiskChanges == exchanged && mayRollBack(w, n) && w.Budget.MayLoseDisk(n) && stateHeldByPeers(w, n, was) {
-				restoreImage(n, image, was)
+			if !n.Up && !w.Healed && !image.DiskReplaced() && mayRollBack(w, n) && w.Budget.MayLoseDisk(n) &&
+				stateHeldByPeers(w, n, image.Ledger) {
+				restoreImage(n, image)
 				w.TookEffect(cause)
-				n.Diverged = astray
 			}
 			n.Start()
 		}})
@@ -52,17 +48,17 @@ func mayRollBack(w *cluster.World, n *cluster.Node) bool {
 	return w.Truth.Log.Prefix > 0 && n.Ledger.Votes() && n.DiskHealthy()
 }
 
-// restoreImage replaces the node's disk with an older image. The parameter was is the ledger that
-// records the contents of that image.
-func restoreImage(n *cluster.Node, image *simdisk.Mem, was *oracle.Ledger) {
+// restoreImage replaces the node's disk with an older image.
+func restoreImage(n *cluster.Node, image cluster.Image) {
 	w := n.W
+	was := image.Ledger
 	w.Counts[config.FaultRollback]++
 	w.Line(trace.Disk, n.Id(), "disk rolled back to instance %d from instance %d", was.Last, n.Ledger.Last)
 	n.Forgot = core.Acknowledged{B: n.Ledger.Hard.Promised, Through: n.Ledger.Last}
 	was.EverDamaged = true
 	was.RolledBack = true
 	was.HeldAtRollback = nil
-	n.SetDisk(image, was)
+	n.InstallImage(image)
 	n.Exempt(cluster.ExemptRolledBack)
 }
 

@@ -142,13 +142,12 @@ func runDiskReturns(s *stage.Stage) string {
 // restores the original disk and runs for four more lease periods.
 func withoutDisk(s *stage.Stage, n *cluster.Node, tenths int64) {
 	s.Crash(n)
-	own := n.DurableImage()
-	holds := n.Ledger.Clone()
+	own := n.TakeImage()
 	n.ReplaceDisk()
 	s.StartNode(n)
 	s.Wait(tenths)
 	s.Crash(n)
-	n.SetDisk(own, holds)
+	n.InstallImage(own)
 	s.StartNode(n)
 	s.Wait(40)
 }
