@@ -22,6 +22,7 @@
 //   - Once the faults have stopped, every node votes again and every call is answered. Events, expiries and
 //     the handover of a lock then have a deadline. Silent periods keep later updates from concealing a miss.
 //   - No goroutine, memory, stream or watcher outlives its connection or its node.
+//   - A follower that restarts under the same master can forward an update at once.
 //
 // "go test" runs a fixed set of seeds. This command runs fresh ones:
 //

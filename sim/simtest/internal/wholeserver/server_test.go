@@ -239,6 +239,7 @@ func (w *world) run() {
 	}
 	w.host.Locked(w.verify)
 	w.checkLeaks(idle, held)
+	w.checkRestartedFollowerForwards()
 }
 
 // eventually fails the test unless problem returns "" within recoveryTime.
@@ -297,6 +298,27 @@ func (w *world) checkEveryNodeServes() {
 		})
 		a.close()
 	}
+}
+
+// checkRestartedFollowerForwards requires that the first update of a restarted follower succeeds, although the master
+// remembers the updates of its previous process. During the faults, a master rarely stays in office for that long,
+// and an update may fail anyway.
+func (w *world) checkRestartedFollowerForwards() {
+	a := w.newActor("writer beside a restart")
+	master := w.c.Master()
+	follower := pick(a, slices.DeleteFunc(slices.Clone(w.nodes), func(n peer.Node) bool { return n.Name == master })...)
+	put := func(when string) {
+		defer a.close()
+		cli := a.etcd(app, onNode(follower))
+		err := a.try(func(ctx context.Context) error { return errorOf(cli.Put(ctx, appPrefix+"probe", a.value())) })
+		if !w.isOverload(err) {
+			require.NoError(w.t, err, "progress: %s forwards no update %s its restart", follower.Name, when)
+		}
+	}
+	put("before")
+	w.c.Kill(leasePeriod/10, follower.Name)
+	w.eventually(follower.Name+" has not restarted", w.host.Unsettled)
+	put("after")
 }
 
 // awaitActors waits until the latest calls of every actor have succeeded.
