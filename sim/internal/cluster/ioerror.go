@@ -82,6 +82,9 @@ func (f *observedFile) Truncate(size int64) error {
 
 // Remove implements disk.Disk.
 func (t *tap) Remove(path string) error {
+	if len(t.unpublished) > 0 && path == SegmentPath(t.unpublished[0].Segment) {
+		t.unpublished = nil // the log has abandoned the segment, even if it cannot be removed
+	}
 	if err := t.n.failOp("remove", path, false); err != nil {
 		return err
 	}

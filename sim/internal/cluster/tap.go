@@ -10,7 +10,9 @@ import (
 )
 
 // tap wraps a node's in-memory disk and records which log writes are durable, for use by the
-// checks. A write counts as durable once a sync of its file has succeeded.
+// checks. A write counts as durable once a sync of its file has succeeded. The first writes to a
+// segment count only once the ID file has been replaced too, because recovery removes a segment
+// that this file does not name.
 //
 // The tap decodes writes with its own parser, based on the formats documented in core/tlog
 // (batch.go and segment.go), so that a bug in the reader of package tlog cannot mask itself.
@@ -21,6 +23,9 @@ type tap struct {
 	Synced  []oracle.Batch            // durable batches not yet added to the ledger
 	Err     error                     // set if a write to the log could not be parsed
 	Failed  bool                      // a sync has failed, so the disk may hold unrecorded writes
+
+	// unpublished holds the synced header and batches of a segment that the ID file does not name yet.
+	unpublished []oracle.Batch
 }
 
 func (n *Node) tap() disk.Disk {
@@ -105,6 +110,10 @@ func (t *tap) Rename(oldPath, newPath string) error {
 	if err := t.Mem.Rename(oldPath, newPath); err != nil {
 		return err
 	}
+	if newPath == IdPath {
+		t.Synced = append(t.Synced, t.unpublished...)
+		t.unpublished = nil
+	}
 	t.n.maybeCrashAfterRename()
 	return nil
 }
@@ -160,11 +169,17 @@ func (f *tapFile) WriteAt(p []byte, off int64) (int, error) {
 func (f *tapFile) Sync() error {
 	err := f.File.Sync()
 	f.t.Failed = f.t.Failed || err != nil
-	if err == nil {
-		f.t.Synced = append(f.t.Synced, oracle.HeaderFirst(f.t.written[f.path])...)
-		delete(f.t.written, f.path)
+	if err != nil {
+		return err
 	}
-	return err
+	batches := oracle.HeaderFirst(f.t.written[f.path])
+	delete(f.t.written, f.path)
+	if len(batches) > 0 && batches[0].Header {
+		f.t.unpublished = batches
+	} else {
+		f.t.Synced = append(f.t.Synced, batches...)
+	}
+	return nil
 }
 
 // DurableImage returns a copy of the node's disk without any unsynced operations, as after a
