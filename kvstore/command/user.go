@@ -132,7 +132,7 @@ func (u User) credentials() (bits byte) {
 //
 //	users := count u32, then per user: name, credentials u8, count u32, grants
 //
-// The name of a role that is not predefined is the prefix of a grant with the role 0.
+// The name of a role that is not predefined is the prefix of a grant with the role 0. These grants come last.
 func EncodeUsers(users []User) []byte {
 	b := appendCount(nil, len(users))
 	for _, u := range users {
@@ -163,9 +163,12 @@ func DecodeUsers(b []byte) ([]User, error) {
 			d.fail("unknown credentials %#x", bits)
 		}
 		for range d.count(minGrantBytes) {
-			if g := d.grant(); g.Role == 0 {
+			switch g := d.grant(); {
+			case g.Role == 0:
 				u.Roles = append(u.Roles, g.Prefix)
-			} else {
+			case len(u.Roles) > 0:
+				d.fail("the grants of user %s continue after its named roles", QuoteShort(u.Name))
+			default:
 				u.Grants = append(u.Grants, g)
 			}
 		}
