@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/core/tlog"
 	"github.com/openvstorage/arakoon-go/kvstore/archive"
@@ -99,6 +100,51 @@ func TestExactRecovery_AllowsANewIncarnationOnlyForAnUnusedLogWithACorruptStore(
 			require.Equal(t, !joined && path == cluster.StorePath, n.Scan() == nil, "joined=%v path=%s", joined, path)
 		}
 	}
+}
+
+func TestNoLogGap_ExcusesOnlyTheOlderCheckpointThatPrecedesALostLog(t *testing.T) {
+	s := newStage(stage.Options(3))
+	follower := inspect(s.Others(s.Boot())[0])
+	// A store records its cluster only after a change of members, and is refused without its log until then.
+	s.WipeDisk(follower.Node)
+	s.StartNode(follower.Node)
+	s.Wait(100)
+	checkpoint := func() {
+		s.WriteMany(3)
+		s.Wait(5)
+		s.SendAdmin(follower.Node, cluster.CheckpointNow, nil)
+		s.Wait(5)
+	}
+	checkpoint()
+	checkpoint()
+	require.True(t, follower.BothMetas())
+
+	s.Crash(follower.Node)
+	follower.LoseLog()
+	s.StartNode(follower.Node)
+	require.False(t, follower.BothMetas())
+	require.Nil(t, checkOlderCheckpoint(follower))
+
+	s.Wait(100)
+	checkpoint()
+	require.True(t, s.OK(), s.Problem)
+	require.True(t, follower.BothMetas(), "the next checkpoint ends the exception")
+	require.Nil(t, checkOlderCheckpoint(follower))
+}
+
+func TestShuttingDown_BeginsOnlyWhenTheStoreHasFailed(t *testing.T) {
+	s := newStage(stage.Options(3))
+	master := inspect(s.Boot())
+	s.WriteMany(3)
+	s.Wait(5)
+	master.MayStop = true
+	require.False(t, master.shuttingDown(), "a pending fault is not enough")
+
+	s.CutOff(master.Node) // the master cannot find a successor
+	master.Disk.FailSyncAs(1, simdisk.SyncKeeps, func(simdisk.Op) bool { return false })
+	s.SendAdmin(master.Node, cluster.CheckpointNow, nil)
+	require.True(t, s.Until("the failure", 5, master.shuttingDown))
+	require.True(t, master.IsRunning())
 }
 
 func TestMaxQueued_ExceedsTheWaitingRequestsOnlyAfterAForwardedUpdate(t *testing.T) {

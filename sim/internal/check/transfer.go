@@ -40,8 +40,7 @@ func (n *node) beforeMessage(now core.Time, env *core.Envelope) {
 	switch m := env.Msg.(type) {
 	case *core.SnapshotOffer:
 		// A process that is obsolete or shutting down may ignore the offer.
-		stopping := n.Closing || slices.ContainsFunc(n.Waiting, func(r *cluster.Request) bool { return r.Stops })
-		if !n.Replaced() && !stopping {
+		if !n.Replaced() && !n.shuttingDown() {
 			before := n.Replica.Status(now)
 			n.snapshots.beforeOffer = &before
 		}
@@ -59,6 +58,13 @@ func (n *node) beforeMessage(now core.Time, env *core.Envelope) {
 		n.W.Report(n.checkReminder(now, env, m))
 	default: // other messages do not concern snapshots
 	}
+}
+
+// shuttingDown reports whether the process was asked to stop, or must exit because it could not write its store. In
+// the second case, a former master first waits for its successor.
+func (n *node) shuttingDown() bool {
+	asked := n.Closing || slices.ContainsFunc(n.Waiting, func(r *cluster.Request) bool { return r.Stops })
+	return asked || n.Tap.StoreFailed
 }
 
 // afterMessage checks how the node has reacted to a snapshot offer.

@@ -87,6 +87,7 @@ func (n *Node) LoseLog() {
 		}
 	}
 	n.SetDisk(d, oracle.NewLedger(n.Seat))
+	n.recordStrandedMeta()
 }
 
 // updateConfigFile adds the current voters to the configuration file of a node that starts without

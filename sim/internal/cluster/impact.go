@@ -245,7 +245,8 @@ func (n *Node) BothMetas() bool {
 		return false
 	}
 	for _, meta := range [][]byte{b[:PageSize], b[PageSize:]} {
-		if oracle.LittleEndian.Uint64(meta[16:]) == 0 || bytes.Equal(meta, n.skippedMeta) || !validChecksum(meta) {
+		unusable := bytes.Equal(meta, n.skippedMeta) || bytes.Equal(meta, n.strandedMeta)
+		if oracle.LittleEndian.Uint64(meta[16:]) == 0 || unusable || !validChecksum(meta) {
 			return false
 		}
 	}
@@ -274,6 +275,20 @@ func (n *Node) recordSkippedMeta(d disk.Disk) {
 	newest := b[NewestMeta(b):][:PageSize]
 	if core.Instance(oracle.LittleEndian.Uint64(newest[24:])) != n.OpenedCheckpoint {
 		n.skippedMeta = newest
+	}
+}
+
+// recordStrandedMeta remembers the meta page of the older checkpoint after the log was deleted. The new log continues
+// from the newest checkpoint, so it lacks the entries between the two.
+func (n *Node) recordStrandedMeta() {
+	b, err := n.Disk.DurableBytes(StorePath, 0, 2*PageSize)
+	if err != nil || len(b) < 2*PageSize {
+		return
+	}
+	newest := b[NewestMeta(b):][:PageSize]
+	older := b[PageSize-NewestMeta(b):][:PageSize]
+	if oracle.LittleEndian.Uint64(older[24:]) < oracle.LittleEndian.Uint64(newest[24:]) {
+		n.strandedMeta = bytes.Clone(older)
 	}
 }
 

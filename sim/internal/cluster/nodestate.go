@@ -78,6 +78,7 @@ type diskFaultState struct {
 	storeFault      storeFault  // pending sync fault for the store file
 	armedSync       *armedSync  // fault that the next sync runs into, or nil
 	skippedMeta     []byte      // meta page of a checkpoint that recovery skipped
+	strandedMeta    []byte      // meta page of an older checkpoint whose log was deleted
 	FullUntil       int64       // the disk is full until this simulated time
 	Fills           uint32      // number of times that the disk was filled
 	corruptionDraws uint32      // random draws so far for corrupting the disk
