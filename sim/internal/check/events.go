@@ -185,6 +185,7 @@ func (c *Checker) Traced(of *cluster.Node, e *core.Event) {
 	case core.ActMaster:
 		n.Truth.Members.BecameMaster(n.Seat, e.Commit)
 		n.noteForwardsToSelf()
+		n.snapshots.wasMaster = true
 	case core.ActStepDown:
 		if n.IsMaster {
 			n.responses.masterUntil = c.w.Now
@@ -210,6 +211,7 @@ func (c *Checker) Emitting(n *cluster.Node, out *replica.Output) {
 		c.w.Report(checkNoWritesAfterFatal(n.Seat, out.Jobs))
 		return
 	}
+	c.w.Report(c.node(n).checkIgnoredOffer(n.ClockFn()))
 	c.w.Report(c.node(n).checkSnapshotRequests(n.ClockFn(), out))
 }
 

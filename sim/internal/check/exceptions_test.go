@@ -102,49 +102,94 @@ func TestExactRecovery_AllowsANewIncarnationOnlyForAnUnusedLogWithACorruptStore(
 	}
 }
 
-func TestNoLogGap_ExcusesOnlyTheOlderCheckpointThatPrecedesALostLog(t *testing.T) {
+// followerAfterLostLog returns a follower that had two checkpoints when it lost its log, and has restarted.
+// Recovery uses the newer checkpoint only if its sync marker is durable.
+func followerAfterLostLog(durableMarker bool) *cluster.Node {
 	s := newStage(stage.Options(3))
-	follower := inspect(s.Others(s.Boot())[0])
+	follower := s.Others(s.Boot())[0]
 	// A store records its cluster only after a change of members, and is refused without its log until then.
-	s.WipeDisk(follower.Node)
-	s.StartNode(follower.Node)
+	s.WipeDisk(follower)
+	s.StartNode(follower)
 	s.Wait(100)
-	checkpoint := func() {
-		s.WriteMany(3)
-		s.Wait(5)
-		s.SendAdmin(follower.Node, cluster.CheckpointNow, nil)
-		s.Wait(5)
+	writeCheckpoint(follower)
+	writeCheckpoint(follower)
+	if durableMarker {
+		store, err := follower.Disk.Open(cluster.StorePath)
+		must(err)
+		must(store.Sync())
+		must(store.Close())
 	}
-	checkpoint()
-	checkpoint()
-	require.True(t, follower.BothMetas())
-
-	s.Crash(follower.Node)
+	s.Crash(follower)
 	follower.LoseLog()
-	s.StartNode(follower.Node)
-	require.False(t, follower.BothMetas())
-	require.Nil(t, checkOlderCheckpoint(follower))
-
-	s.Wait(100)
-	checkpoint()
-	require.True(t, s.OK(), s.Problem)
-	require.True(t, follower.BothMetas(), "the next checkpoint ends the exception")
-	require.Nil(t, checkOlderCheckpoint(follower))
+	s.StartNode(follower)
+	s.Wait(1)
+	return follower
 }
 
-func TestShuttingDown_BeginsOnlyWhenTheStoreHasFailed(t *testing.T) {
-	s := newStage(stage.Options(3))
-	master := inspect(s.Boot())
+func writeCheckpoint(n *cluster.Node) {
+	s := stage.Of(n.W)
 	s.WriteMany(3)
 	s.Wait(5)
-	master.MayStop = true
-	require.False(t, master.shuttingDown(), "a pending fault is not enough")
+	s.SendAdmin(n, cluster.CheckpointNow, nil)
+	s.Wait(5)
+}
 
-	s.CutOff(master.Node) // the master cannot find a successor
-	master.Disk.FailSyncAs(1, simdisk.SyncKeeps, func(simdisk.Op) bool { return false })
-	s.SendAdmin(master.Node, cluster.CheckpointNow, nil)
-	require.True(t, s.Until("the failure", 5, master.shuttingDown))
-	require.True(t, master.IsRunning())
+func TestLostLog_EndsWithTheNextCheckpoint(t *testing.T) {
+	follower := followerAfterLostLog(true)
+	require.True(t, follower.OlderCheckpointLacksLog())
+
+	stage.Of(follower.W).Wait(100)
+	writeCheckpoint(follower)
+	require.Nil(t, follower.W.Found())
+	require.False(t, follower.OlderCheckpointLacksLog())
+	require.True(t, follower.BothMetas())
+	require.Nil(t, checkOlderCheckpoint(inspect(follower)))
+}
+
+func TestLostLog_DoesNotApplyIfTheNewLogBeginsAtTheOlderCheckpoint(t *testing.T) {
+	require.False(t, followerAfterLostLog(false).OlderCheckpointLacksLog())
+}
+
+func TestIgnoredOffer_IsAcceptedOnlyFromAFormerMasterThatExits(t *testing.T) {
+	ignored := oracle.Violated("liveness", "the offered snapshot was ignored")
+
+	t.Run("former master that exits", func(t *testing.T) {
+		s := newStage(stage.Options(3))
+		master := inspect(s.Boot())
+		s.WriteMany(3)
+		s.Wait(5)
+		s.CutOff(master.Node) // the master waits in vain for a successor
+		master.MayStop = true
+		master.Disk.FailSyncAs(1, simdisk.SyncKeeps, func(simdisk.Op) bool { return false })
+		s.SendAdmin(master.Node, cluster.CheckpointNow, nil)
+		require.True(t, s.Until("the resignation", 50, func() bool { return !master.IsMaster }))
+
+		status := master.Replica.Status(master.ClockFn())
+		offer := &core.SnapshotOffer{Instance: status.Applied + 100}
+		require.NotNil(t, checkOfferAccepted(master.Seat, offer, &status, &status), "the status gives no reason")
+		master.noteOffer(master.ClockFn(), ignored)
+		require.True(t, s.Until("the exit", 100, func() bool { return !master.IsRunning() }))
+		s.Wait(200)
+		require.Nil(t, s.Found())
+	})
+	t.Run("former master that keeps running", func(t *testing.T) {
+		s := newStage(stage.Options(3))
+		master := inspect(s.Boot())
+		master.MayStop = true // a pending fault is not enough
+		s.CutOff(master.Node)
+		require.True(t, s.Until("the resignation", 200, func() bool { return !master.IsMaster }))
+
+		master.noteOffer(master.ClockFn(), ignored)
+		require.Nil(t, s.Found())
+		s.Wait(200)
+		require.Equal(t, ignored, s.Found())
+	})
+	t.Run("follower", func(t *testing.T) {
+		s := newStage(stage.Options(3))
+		follower := inspect(s.Others(s.Boot())[0])
+		follower.noteOffer(follower.ClockFn(), ignored)
+		require.Equal(t, ignored, s.Found())
+	})
 }
 
 func TestMaxQueued_ExceedsTheWaitingRequestsOnlyAfterAForwardedUpdate(t *testing.T) {
@@ -367,6 +412,15 @@ var exceptionCases = []oracle.ExceptionCase{
 			m.Diverged = true
 			m.checkApplied(m.Machine.Applied()+oracle.Pick[core.Instance](within, 1, 2), oracle.Set("a"), [32]byte{}, false)
 			return nil
+		}),
+	onNode(exception.LostLog, "a page of the older checkpoint is corrupt", "store is damaged",
+		func() *cluster.Node { return followerAfterLostLog(true) },
+		func(n *node, within bool) *oracle.Violation {
+			if !within {
+				corruptText(n.Node, cluster.StorePath, "w000001")
+				n.SetDamaged(false) // as if the node itself had overwritten the page
+			}
+			return checkOlderCheckpoint(n)
 		}),
 	onNode(exception.DiscardedStore, "the store has not diverged", "no longer holds", collapsed,
 		func(n *node, within bool) *oracle.Violation {

@@ -4,6 +4,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
@@ -82,7 +83,7 @@ func checkOlderCheckpoint(n *node) *oracle.Violation {
 	metas, err := d.DurableBytes(cluster.StorePath, 0, 2*cluster.PageSize)
 	must(err)
 	must(d.Damage(cluster.StorePath, cluster.NewestMeta(metas), cluster.PageSize, func(b []byte) { clear(b) }))
-	return checkImage(n, d)
+	return n.W.Unless(checkImage(n, d), exception.LostLog, n.OlderCheckpointLacksLog())
 }
 
 // keepNamesAndSizes decides whether a pending disk operation survives a simulated power loss. Only

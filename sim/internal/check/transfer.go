@@ -26,6 +26,17 @@ type snapshotState struct {
 	beforeOffer *replica.Status
 	// logMustRestart is true if a snapshot was installed since the last log sync.
 	logMustRestart bool
+	// wasMaster is true once the process has been master.
+	wasMaster bool
+	// ignored is the first offer that the process has ignored as a former master, or nil.
+	ignored *ignoredOffer
+}
+
+// ignoredOffer is a violation that is reported only if the process does not exit soon.
+type ignoredOffer struct {
+	violation *oracle.Violation
+	since     core.Time // time of the offer or of the end of a later pause, on the node's clock
+	resumedAt int64     // the node's ResumedAt at that time
 }
 
 // beforeMessage records a message that the replica is about to handle.
@@ -40,7 +51,8 @@ func (n *node) beforeMessage(now core.Time, env *core.Envelope) {
 	switch m := env.Msg.(type) {
 	case *core.SnapshotOffer:
 		// A process that is obsolete or shutting down may ignore the offer.
-		if !n.Replaced() && !n.shuttingDown() {
+		stopping := n.Closing || slices.ContainsFunc(n.Waiting, func(r *cluster.Request) bool { return r.Stops })
+		if !n.Replaced() && !stopping {
 			before := n.Replica.Status(now)
 			n.snapshots.beforeOffer = &before
 		}
@@ -60,13 +72,6 @@ func (n *node) beforeMessage(now core.Time, env *core.Envelope) {
 	}
 }
 
-// shuttingDown reports whether the process was asked to stop, or must exit because it could not write its store. In
-// the second case, a former master first waits for its successor.
-func (n *node) shuttingDown() bool {
-	asked := n.Closing || slices.ContainsFunc(n.Waiting, func(r *cluster.Request) bool { return r.Stops })
-	return asked || n.Tap.StoreFailed
-}
-
 // afterMessage checks how the node has reacted to a snapshot offer.
 func (n *node) afterMessage(now core.Time, env *core.Envelope) {
 	before := n.snapshots.beforeOffer
@@ -79,8 +84,40 @@ func (n *node) afterMessage(now core.Time, env *core.Envelope) {
 	// other node is treated merely as the response to a request.
 	v := before.Members.Voter(config.NodeName(env.From))
 	if v != nil && v.Incarnation == env.FromInc && n.W.Nodes[env.From].Truth == n.Truth {
-		n.W.Report(checkOfferAccepted(n.Seat, env.Msg.(*core.SnapshotOffer), before, &after))
+		n.noteOffer(now, checkOfferAccepted(n.Seat, env.Msg.(*core.SnapshotOffer), before, &after))
 	}
+}
+
+// noteOffer reports the result of checkOfferAccepted, or defers it if the process has been master.
+//
+// A master that must exit first resigns and waits for its successor, and fetches no snapshot in the meantime. Its
+// status does not show this, so the check waits for the exit. checkFatalError then checks the reason for the exit.
+func (n *node) noteOffer(now core.Time, ignored *oracle.Violation) {
+	switch {
+	case !n.snapshots.wasMaster:
+		n.W.Report(ignored)
+	case ignored != nil && n.snapshots.ignored == nil:
+		n.snapshots.ignored = &ignoredOffer{violation: ignored, since: now, resumedAt: n.ResumedAt}
+	}
+}
+
+// checkIgnoredOffer returns the violation that noteOffer has deferred, once the process should have exited. It is
+// called after each event loop iteration that has no fatal error.
+func (n *node) checkIgnoredOffer(now core.Time) *oracle.Violation {
+	offer := n.snapshots.ignored
+	if offer == nil {
+		return nil
+	}
+	if offer.resumedAt != n.ResumedAt { // a paused process cannot exit
+		offer.since = now
+		offer.resumedAt = n.ResumedAt
+	}
+	// The limit is at least twice the time for which a former master waits for its successor.
+	limit := max(n.Period(), n.DiskTimeout()) + time.Duration(n.IterationDelay())
+	if now.Sub(offer.since) <= limit {
+		return nil
+	}
+	return offer.violation
 }
 
 // checkReminder checks how the node reacts to a peer's Identity message. The message contains the

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"errors"
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/core/disk"
@@ -70,14 +69,13 @@ func (f *storeFile) WriteAt(p []byte, off int64) (int, error) {
 	if off < 2*PageSize {
 		f.n.storeFault.progress = targetStore
 	}
-	written, err := f.File.WriteAt(p, off)
-	return written, f.noteResult(err)
+	return f.File.WriteAt(p, off)
 }
 
 // Truncate implements disk.File.
 func (f *storeFile) Truncate(size int64) error {
 	f.n.W.Checks.StoreTruncated(f.n)
-	return f.noteResult(f.File.Truncate(size))
+	return f.File.Truncate(size)
 }
 
 // Sync implements disk.File.
@@ -95,15 +93,7 @@ func (f *storeFile) Sync() error {
 			f.n.failSyncAs(mode, id, cause)
 		}
 	}
-	return f.noteResult(f.File.Sync())
-}
-
-// noteResult records whether a change of the file has failed with an I/O error, and returns err.
-func (f *storeFile) noteResult(err error) error {
-	if errors.Is(err, disk.ErrIO) || errors.Is(err, simdisk.ErrSync) {
-		f.n.Tap.StoreFailed = true
-	}
-	return err
+	return f.File.Sync()
 }
 
 // failSyncAs makes the next sync on the node's disk fail in the given mode.

@@ -222,7 +222,7 @@ func (n *Node) assessStore(w *Corruption) Impact {
 		// The corrupt page only confirms the last sync. Without it, recovery safely uses the older
 		// checkpoint.
 		return Impact{}
-	case !n.BothMetas() || n.writesMeta():
+	case !n.BothMetas() || n.OlderCheckpointLacksLog() || n.writesMeta():
 		return Impact{Exemption: ExemptNeedsRepair}
 	default:
 		h := n.assessCopies(w, PageSize, 0, 2)
@@ -245,12 +245,21 @@ func (n *Node) BothMetas() bool {
 		return false
 	}
 	for _, meta := range [][]byte{b[:PageSize], b[PageSize:]} {
-		unusable := bytes.Equal(meta, n.skippedMeta) || bytes.Equal(meta, n.strandedMeta)
-		if oracle.LittleEndian.Uint64(meta[16:]) == 0 || unusable || !validChecksum(meta) {
+		if oracle.LittleEndian.Uint64(meta[16:]) == 0 || bytes.Equal(meta, n.skippedMeta) || !validChecksum(meta) {
 			return false
 		}
 	}
 	return true
+}
+
+// OlderCheckpointLacksLog reports whether the store still holds a checkpoint whose following entries were deleted
+// together with the log.
+func (n *Node) OlderCheckpointLacksLog() bool {
+	b, err := n.Disk.DurableBytes(StorePath, 0, 2*PageSize)
+	if err != nil || len(b) < 2*PageSize {
+		return false
+	}
+	return bytes.Equal(b[:PageSize], n.strandedMeta) || bytes.Equal(b[PageSize:], n.strandedMeta)
 }
 
 // validChecksum reports whether a meta page has a valid checksum. A crash during the write can
@@ -279,15 +288,18 @@ func (n *Node) recordSkippedMeta(d disk.Disk) {
 }
 
 // recordStrandedMeta remembers the meta page of the older checkpoint after the log was deleted. The new log continues
-// from the newest checkpoint, so it lacks the entries between the two.
+// from the newest checkpoint, so it lacks the entries between the two. That is not the case if the sync marker does not
+// name the newest checkpoint, because recovery then uses the older one.
 func (n *Node) recordStrandedMeta() {
-	b, err := n.Disk.DurableBytes(StorePath, 0, 2*PageSize)
-	if err != nil || len(b) < 2*PageSize {
+	b, err := n.Disk.DurableBytes(StorePath, 0, 3*PageSize)
+	if err != nil || len(b) < 3*PageSize {
 		return
 	}
 	newest := b[NewestMeta(b):][:PageSize]
 	older := b[PageSize-NewestMeta(b):][:PageSize]
-	if oracle.LittleEndian.Uint64(older[24:]) < oracle.LittleEndian.Uint64(newest[24:]) {
+	marker := b[2*PageSize:]
+	confirmed := oracle.LittleEndian.Uint64(marker[8:]) == oracle.LittleEndian.Uint64(newest[16:])
+	if confirmed && oracle.LittleEndian.Uint64(older[24:]) < oracle.LittleEndian.Uint64(newest[24:]) {
 		n.strandedMeta = bytes.Clone(older)
 	}
 }

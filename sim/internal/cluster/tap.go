@@ -24,8 +24,6 @@ type tap struct {
 	Err     error                     // set if a write to the log could not be parsed
 	Failed  bool                      // a sync has failed, so the disk may hold unrecorded writes
 
-	// StoreFailed is true once a write, truncation or sync of the store file has returned an I/O error.
-	StoreFailed bool
 	// unpublished holds the synced header and batches of a segment that the ID file does not name yet.
 	unpublished []oracle.Batch
 }

@@ -37,6 +37,13 @@ var (
 		Period: "While the disk is corrupt. Its log may keep the notices of the corruption afterwards.",
 		Reason: "The fault has destroyed the records.",
 	})
+	LostLog = define(Exception{
+		Name:   "lost-log",
+		Checks: []string{"no-log-gap"},
+		Rule:   "The log continues from the older checkpoint. The pages of that checkpoint must still be intact.",
+		Period: "From the deletion of the log until the next checkpoint replaces the older one.",
+		Reason: "The new log begins at the newest checkpoint.",
+	})
 	RewrittenLog = define(Exception{
 		Name:   "rewritten-log",
 		Checks: []string{"durable-before-send"},
