@@ -149,7 +149,7 @@ func TestLosingAllDisksLosesAtMostFiveSeconds(t *testing.T) {
 			require.Greater(t, revision, write.revision, "the successor repeats a revision")
 		}
 		// The successor takes over the archive without any command.
-		c.waitArchived(c.BriefStatus(c.Master()).Commit)
+		c.waitArchived(c.Applied(c.Master()))
 		c.MustRun("backup", "verify")
 	})
 }

@@ -41,7 +41,7 @@ func TestUpgradeLosesNothingAndKeepsBackupsRestorable(t *testing.T) {
 	writes := w.finish()
 	c.requireState(stateAfter(writes))
 	live := c.read()
-	last := c.BriefStatus(c.Master()).Commit
+	last := c.Applied(c.Master())
 	require.Nil(t, c.waitArchived(last).LastGap)
 	c.requireNoGap(d, writes[0].instance, last)
 	require.NoError(t, c.Failed())

@@ -17,6 +17,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/e2e/internal/harness"
 	"github.com/openvstorage/arakoon-go/cmd/e2e/internal/rawload"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/server/admin"
 )
 
 // survivorRole is the state of the surviving node at the time when the other disks are lost.
@@ -87,11 +88,13 @@ func TestRecoverUnderLoadKeepsALargeStore(t *testing.T) {
 		}
 		c.Call("a batch of updates", func(ctx context.Context, cl *client.Client) error { return cl.Apply(ctx, batch) })
 	}
+	c.waitEqual() // a checkpoint covers only the updates that its node has applied
 	for _, node := range c.Names() {
 		c.MustRun("node", "checkpoint", node)
 	}
-	size := c.BriefStatus(node0).Store.FileBytes
-	require.GreaterOrEqual(t, size, int64(megabytes)*1_000_000)
+	size := c.WaitForStatus(node0, "to report a store file with all keys", func(p admin.StatusPage) bool {
+		return p.Store.FileBytes >= int64(megabytes)*1_000_000
+	}).Store.FileBytes
 
 	outage := diskLoss{wasFollower, true}.run(c, "round", node0)
 	harness.LogAtMost(t, fmt.Sprintf("time from recover to serving with a store of %d MB", size/1_000_000), outage, 30*time.Second)

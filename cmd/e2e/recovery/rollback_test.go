@@ -105,7 +105,7 @@ func (r rollback) split(c *cluster) (original contents, revision int64) {
 	}
 	c.waitEqual()
 	original = c.want
-	originalCommit := c.BriefStatus(node2).Commit
+	originalCommit := c.Applied(node2)
 
 	r.isolate(c)
 	c.KillNodes(node0, node1)
@@ -120,7 +120,8 @@ func (r rollback) split(c *cluster) (original contents, revision int64) {
 	if r.collapse {
 		c.collapse(node0, node1)
 	} else {
-		require.Equal(t, r.original > r.stale, originalCommit > c.BriefStatus(c.Master()).Commit, "whether the original history is the longer one")
+		require.Equal(t, r.original > r.stale, originalCommit > c.Applied(c.Master()),
+			"whether the original history is the longer one")
 	}
 
 	r.reconnect(c)

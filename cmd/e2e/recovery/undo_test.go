@@ -294,7 +294,7 @@ func TestUndoRefusesAChangeOfUsersAndTheArchiveOfAnotherCluster(t *testing.T) {
 	t.Parallel()
 	c := startArchivingCluster(t)
 	c.MustRun("user", "add", "carol")
-	instance := fmt.Sprint(c.BriefStatus(c.Master()).Applied)
+	instance := fmt.Sprint(c.Applied(c.Master()))
 	require.Contains(t, c.MustFail("backup", "undo", instance, "--yes"), "users, roles and members cannot be undone")
 	out := startCluster(t, 1).MustFail("backup", "undo", instance, "--from", c.Config().BackupDestination)
 	require.Contains(t, out, "was not written by this cluster")

@@ -210,10 +210,26 @@ func (c *Operator) WaitForStatus(node, condition string, ok func(admin.StatusPag
 	return page
 }
 
-// BriefStatus returns the brief status of a node, which reads no page of the store.
+// BriefStatus returns the brief status of a node, which reads no page of the store. The node publishes that status
+// periodically, so it may predate a request that has just completed. Use WaitForStatus or Applied to observe the
+// effect of such a request.
 func (c *Operator) BriefStatus(node string) admin.StatusPage {
 	c.t.Helper()
 	return c.WaitForStatus(node, "to respond", func(admin.StatusPage) bool { return true })
+}
+
+// Applied returns the last instance that a node has applied. It includes every update that the node has acknowledged.
+func (c *Operator) Applied(node string) (instance uint64) {
+	c.t.Helper()
+	c.WaitFor(node+" to respond", func(ctx context.Context) error {
+		page, err := c.Status(ctx, node)
+		instance = page.Instance
+		if err == nil && instance == 0 {
+			return errors.New("it has no readable state")
+		}
+		return err
+	})
+	return instance
 }
 
 // AdminPage returns the response of a node's admin port to a GET request. Its size is not limited,
