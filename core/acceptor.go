@@ -338,7 +338,13 @@ func (n *Node) park(e Entry) {
 
 // unpark removes the buffered out-of-order entries whose predecessors have now arrived. It accepts
 // those of ballot b that are still needed and fit within the size limit, and discards the others.
+//
+// The node may have lost its vote since the entries arrived. For example, an obsolete node still
+// finishes the installation of a snapshot, and must not accept the entries that follow it.
 func (n *Node) unpark(b Ballot) {
+	if len(n.acceptor.parked) > 0 && !n.votes() {
+		n.acceptor.parked = nil
+	}
 	k := 0
 	for ; k < len(n.acceptor.parked); k++ {
 		p := n.acceptor.parked[k]

@@ -149,6 +149,28 @@ func TestRecovery_AServingOldMasterStopsAtOnce(t *testing.T) {
 	require.Equal(t, []UnmergedNode{{Name: old.name(), Cluster: a.Cluster}}, survivor.node.UnmergedNodes())
 }
 
+func TestRecovery_JobsThatFinishOnAnObsoleteNodeNeitherAcceptNorCommitEntries(t *testing.T) {
+	t.Run("snapshot", func(t *testing.T) {
+		s := newSolo(t, Restored{HardState: HardState{Promised: b1}})
+		s.hear(1, &Accept{B: b1, First: 1, From: 9, Values: []Value{val("parked")}})
+		s.hear(2, &Obsolete{})
+		require.True(t, s.n.Obsolete())
+
+		s.step(Installed{Through: 8})
+		require.Equal(t, Instance(8), s.n.Last())
+		require.Empty(t, s.eff.Append)
+	})
+	t.Run("read of a damaged log", func(t *testing.T) {
+		s := newSolo(t, Restored{HardState: HardState{Promised: b1}, Unknown: []Unknown{{2, b1}}, Chosen: 3, Reach: 3})
+		require.Equal(t, Salvage{1, 3}, s.wait(0).Salvage)
+		s.hear(2, &Obsolete{})
+		require.True(t, s.n.Obsolete())
+
+		s.step(Salvaged{1, []Entry{{1, b1, val("a")}}})
+		require.Zero(t, s.n.Commit())
+	})
+}
+
 func TestRecovery_AnOldMajorityWaitsForASlowSurvivor(t *testing.T) {
 	c := bootstrapped(t, "a b c")
 	survivor := c.followers()[0]
