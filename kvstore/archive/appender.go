@@ -50,6 +50,8 @@ type appender struct {
 	requiredAt core.Time // time of the decision to start a timeline
 	// missingSegment is the name of the segment that would make the next timeline unnecessary, or "".
 	missingSegment string
+	// gapAfter is the last instance before that segment. It is valid only if missingSegment is set.
+	gapAfter core.Instance
 	// abandoned is the archived instance that shows a rollback in stepBegin, or 0.
 	abandoned core.Instance
 	read      *logRead // running read of the log, or nil
@@ -405,6 +407,7 @@ func (a *Archiver) requireTimeline(after int, reason string) {
 func (a *Archiver) requireTimelineAfterGap(t tail) {
 	a.requireTimeline(t.timeline, fmt.Sprintf("the nodes' logs no longer reached back to %v", t.end.Point))
 	a.appender.missingSegment = SegmentName(t.timeline, t.end.Instance+1)
+	a.appender.gapAfter = t.end.Instance
 }
 
 // requireTimelineAfterRollback is like requireTimeline, for a tail that is not part of this node's branch.
@@ -428,7 +431,13 @@ func (a *Archiver) beginTimeline() bool {
 		a.host.ReportAhead(a.now, p.found.timeline, p.abandoned)
 	}
 	after := Position{Point: Point{Instance: a.view.Applied, Clock: a.view.Clock}, Lineage: a.view.Branch.Lineage}
-	a.host.HoldLogFrom(a.now, after.Instance)
+	hold := after.Instance
+	if p := &a.appender; p.missingSegment != "" {
+		// A late segment or a returning node can still supply the missing entries until the timeline exists. If the
+		// logs had released the following entries by then, the next attempt would find another gap.
+		hold = min(hold, p.gapAfter)
+	}
+	a.host.HoldLogFrom(a.now, hold)
 	a.readLog(after.Instance, after.Instance, 1, func(entries []core.Entry, gone bool, err error) {
 		if err != nil && !gone {
 			a.failAppender(logError(after.Instance, err))

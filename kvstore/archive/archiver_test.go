@@ -170,6 +170,27 @@ func TestArchiver_AGapIsReportedAndAFullBackupFollows(t *testing.T) {
 	}
 }
 
+func TestArchiver_TheLogAfterAGapIsKeptUntilTheNewTimelineExists(t *testing.T) {
+	c := runningCluster(t, 1)
+	m := c.master()
+	before := m.status().Archived
+	c.fail("", "")
+	m.disk.SetCapacity(m.disk.Used() + 200<<20) // short enough for the hold to yield
+	c.write(40)
+	c.collapse()
+	m.disk.SetCapacity(0)
+
+	c.fail("create", timelinePrefix)
+	c.awaitProblem(m, core.ArchiveFailing, "cannot start a history")
+	c.write(3)
+	c.pass(time.Minute)
+	require.Equal(t, before.Instance, m.r.Status(c.now).LogHeldFrom)
+
+	c.fault = nil
+	c.awaitVerifiedAfter(before.Instance)
+	require.Greater(t, m.r.Status(c.now).LogHeldFrom, before.Instance)
+}
+
 // rollBack returns a function that restores the present disks of all nodes.
 func (c *cluster) rollBack() func() {
 	var disks []*simdisk.Mem
