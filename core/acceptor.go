@@ -273,7 +273,8 @@ func (n *Node) followBallot(from Seat, b Ballot, commit Instance) bool {
 }
 
 func (n *Node) acceptValues(m *Accept) {
-	waives := slices.ContainsFunc(m.Values, func(v Value) bool { return v.Kind() == KindLocality })
+	waives := n.learner.commit >= m.Commit &&
+		slices.ContainsFunc(m.Values, func(v Value) bool { return v.Kind() == KindLocality })
 	for k, v := range m.Values {
 		i := m.From + Instance(k)
 		switch e := n.acceptor.entry(i); {
@@ -296,7 +297,9 @@ func (n *Node) acceptValues(m *Accept) {
 // may still hold values from older ballots. The first undecided instance is exempt.
 //
 // The caller skips this check if the Accept contains a waiver, which exempts a failed datacentre
-// from the quorum. Nothing can be chosen until that waiver is accepted.
+// from the quorum. Nothing can be chosen until that waiver is accepted. A node that is behind the
+// master must catch up first. It could otherwise hold two large values above its commit index, and its
+// promises would exceed the maximum message size.
 func (n *Node) withinByteLimit(i Instance, v Value) bool {
 	return n.acceptor.fits(i, len(v), n.maxUndecidedBytes())
 }

@@ -227,6 +227,19 @@ func TestWaive_FitsAfterAllBytesThatMayBeUndecided(t *testing.T) {
 	require.Equal(t, Instance(3), s.n.Commit())
 }
 
+func TestWaive_ExceedsTheByteLimitOnlyOnANodeThatHasCaughtUp(t *testing.T) {
+	chosen := Entry{1, b1, long(5000)}
+	s := newSoloOf(t, twoSites(), Restored{HardState: HardState{Promised: b2}, Entries: []Entry{chosen}})
+	s.n.cfg.FlightBytes = 1000
+	accept := &Accept{B: b2, First: 2, Commit: 1, From: 2, Values: []Value{long(5000), waiveB}}
+	s.hear(2, accept)
+	require.Equal(t, Instance(1), s.n.Last(), "a promise would contain both large values")
+
+	s.hear(2, &Entries{Commit: 1, Entries: []Entry{chosen}})
+	s.hear(2, accept)
+	require.Equal(t, Instance(3), s.n.Last())
+}
+
 func TestWaive_PendingRequestsAreBounded(t *testing.T) {
 	s := leadAlone(t, Restored{})
 	for k := range 3 * maxWaivers {
