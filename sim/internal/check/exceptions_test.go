@@ -532,6 +532,27 @@ func TestExceptions_AnEarlierDivergenceExcusesNothingWithoutADispute(t *testing.
 	require.False(t, s.DisputeUndecidable())
 }
 
+func TestExceptions_ADisputeOutlastsTheDivergedStoreOnlyIfItsNodeStaysFaulty(t *testing.T) {
+	o := stage.Options(3)
+	o.FreezeEntries = 1
+	s := newStage(o)
+	master := s.Boot()
+	s.Wait(10)
+	follower, away := s.Others(master)[0], s.Others(master)[1]
+	s.Crash(away)
+	master.WillDiverge = true
+	s.Write(master, nil)
+	require.True(t, s.Until("the dispute", 100, func() bool { return s.Status(follower).Verdict == core.VerdictUnverified }))
+
+	master.Diverged = false // as if a snapshot had replaced the store
+	away.Excluded = true
+	follower.Excluded = true
+	require.False(t, s.DisputeUndecidable(), "the node can withdraw its digest")
+	follower.Excluded = false
+	master.Excluded = true
+	require.True(t, s.DisputeUndecidable())
+}
+
 func TestSizeLimit_AwaitsNoMeasurementOnlyDuringAnUndecidableDispute(t *testing.T) {
 	o := stage.Options(3)
 	o.SizeLimit = 1

@@ -65,6 +65,7 @@ func (n *Node) maybeDiverge(i core.Instance, v core.Value) core.Value {
 	}
 	n.WillDiverge = false
 	n.Diverged = true
+	n.hasDiverged = true
 	n.W.Counts[config.FaultDiverge]++
 	n.W.TookEffect(n.W.Nemesis.divergences[n.Seat])
 	n.W.Line(trace.Disk, n.Id(), "diverges: applies instance %d incorrectly", i)
@@ -93,6 +94,7 @@ func (n *Node) noteExport(e core.Export) {
 func (n *Node) InheritDivergence(marked bool) {
 	w := n.W
 	n.Diverged = true
+	n.hasDiverged = true
 	w.Line(trace.Disk, n.Id(), "diverges: installs the snapshot of a diverged store")
 	outvoted := !marked && w.Opts.OldVersion > 0 && !w.Budget.Recoverable(w.Budget.Unavailable(), n, LosesNothing)
 	if w.Exceptions.Waive(exception.DivergedMajority, outvoted || w.allVotersDiverged()) {
@@ -122,10 +124,12 @@ func (w *World) allVotersDiverged() bool { return w.Voters()&^w.Budget.Diverged(
 // DisputeUndecidable reports whether a store has diverged, and too few correct stores count in the comparison
 // of digests to outvote it. A permanently faulty node may be unable to take part. The cluster must then wait
 // for an operator. The dispute also remains if the diverged store is lost together with its node's vote, because
-// the peers cannot know that it was the wrong one.
+// the peers cannot know that it was the wrong one. The same holds if a permanently faulty node has replaced its
+// diverged store, because it may be unable to withdraw its digest.
 func (w *World) DisputeUndecidable() bool {
 	out := w.Budget.Unavailable()
-	lost := out != 0 && w.Counts[config.FaultDiverge] > 0
+	lost := out != 0 && w.Counts[config.FaultDiverge] > 0 ||
+		slices.ContainsFunc(w.Nodes, func(n *Node) bool { return n.hasDiverged && n.Excluded })
 	disputed := w.Budget.Diverged() != 0
 	for _, n := range w.Nodes {
 		disputed = disputed || lost && n.IsRunning() && n.Status().Verdict == core.VerdictUnverified

@@ -98,6 +98,7 @@ type diskFaultState struct {
 // divergenceState is the part of Node that tracks injected state divergence (see divergence.go).
 type divergenceState struct {
 	Diverged    bool  // the store has applied an update incorrectly
+	hasDiverged bool  // a store of this machine has diverged, even if it was replaced since
 	RepairedAt  int64 // simulated time at which a snapshot last repaired the store
 	WillDiverge bool  // the store will misapply the next suitable update
 }

@@ -162,8 +162,8 @@ var (
 		Checks: []string{"same-state", "liveness", "size-limit"},
 		Rule:   "The cluster repairs a diverged store. The run ends instead.",
 		Period: "At the deadline for recovery, if the correct stores form no quorum without unverified copies, even " +
-			"if the diverged store has been lost. Earlier only if every voter has the diverged state, or if a run " +
-			"with older binaries has not marked its copy.",
+			"if the diverged store has been lost, or was replaced on a node that stays faulty. Earlier only if every " +
+			"voter has the diverged state, or if a run with older binaries has not marked its copy.",
 		Reason: "A store and its copy are no evidence against a third store, so the nodes stop and wait for an operator.",
 	})
 	DiscardedStore = define(Exception{
