@@ -99,6 +99,7 @@
 //	api.go             types used by hosts: Output, Job, Response
 //	replica.go         the main loop: step, Flush, the next wake-up, invariants
 //	activity.go        the activity interface, and the ordered list of all activities
+//	lifecycle.go       the phases and conditions of a Replica, and the work that they permit
 //	queue.go           the fair order of updates, and the window of updates in flight
 //	propose.go         batching and proposing updates
 //	sync.go            log syncs and the messages that wait for them

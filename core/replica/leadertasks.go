@@ -39,7 +39,7 @@ func (d *leaderTasks) observeApplied(now core.Time) {
 // Regaining an expired lease in the same ballot also counts, because clients could not be served in
 // the meantime.
 func (d *leaderTasks) checkLeadership(now core.Time) {
-	leads := now < d.r.node.LeaseEnd() && d.r.readable() && !d.r.quiescing() && !d.r.cfg.ReadOnly
+	leads := now < d.r.node.LeaseEnd() && d.r.readable() && !d.r.is(swappingStore) && !d.r.cfg.ReadOnly
 	if leads && (!d.leading || d.ballot != d.r.node.Ballot()) {
 		d.ballot = d.r.node.Ballot()
 		d.asked = 0

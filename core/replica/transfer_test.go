@@ -228,7 +228,7 @@ func TestInstall_AReadOfEntriesThatHaveMovedIsRepeated(t *testing.T) {
 	r.installer.onInstall(b.now, core.SnapshotSource{From: core.Seat(m)})
 	b.until("a complete snapshot", func() bool {
 		b.iterateWithout(JobApply, k, 1)
-		return r.quiescing()
+		return r.is(swappingStore)
 	})
 	b.until("an installed snapshot", func() bool {
 		b.runHeld(k, JobApply)
