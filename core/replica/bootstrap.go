@@ -70,7 +70,7 @@ func (m *marker) start(now core.Time) {
 			err = m.r.disk.SyncDir(path.Clean(m.r.cfg.Dir))
 		}
 	}
-	m.startSideJob(JobMaintenance, run, func(now core.Time) {
+	m.startSideJob(sideWork, JobMaintenance, run, func(now core.Time) {
 		m.present = err != nil
 		m.retryAt = now.Add(markerRetry)
 	})

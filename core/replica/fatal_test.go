@@ -76,3 +76,36 @@ func TestReplica_ABugInApplyIsNotReportedAsAnUnreadableStore(t *testing.T) {
 	r.applier.finishApply(b.now, &applyJob{err: bug})
 	require.EqualError(t, r.Flush(b.now).Fatal, bug.Error())
 }
+
+// The files may be in an unknown state after a fatal error, so nothing may move or delete them.
+func TestReplica_NoActivityActsAfterAFatalError(t *testing.T) {
+	b := newBench(t, 1)
+	m := b.elect()
+	r := b.nodes[m]
+	r.divergence.resetLabel = "diverged"
+	r.exit(errors.New("the first error"))
+	r.exit(errors.New("a consequence"))
+	for range 2 {
+		out := r.Flush(b.now.Add(time.Minute))
+		require.EqualError(t, out.Fatal, "the first error")
+		require.Empty(t, out.Jobs)
+	}
+	require.Empty(t, b.sms[m].aside)
+}
+
+func TestReplica_EntriesThatWereReadAreNotAppliedOnceTheStoreIsSuspended(t *testing.T) {
+	b := newBench(t, 3, uncached)
+	m := b.elect()
+	f := (m + 1) % 3
+	b.hold[f] = true
+	for _, update := range []string{"first", "second", "third"} {
+		b.nodes[m].Submit(Request{Update: []byte(update), Tag: update})
+		b.iterateWithout(JobApply, f, 300)
+	}
+	b.runHeld(f, JobApply)
+	b.until("a read of the log", func() bool { return b.holds(JobRead, f) })
+	b.nodes[f].divergence.resetLabel = "diverged"
+	b.runHeld(f, JobRead)
+	b.flush(f)
+	require.False(t, b.holds(JobApply, f))
+}

@@ -104,7 +104,7 @@ func (f *feeder) startFeed(now core.Time, feed core.Feed) {
 		return
 	}
 	read := f.r.log.NextRead(feed.From, feed.Through, maxBytes)
-	f.startSideJob(JobRead, read.Run, func(at core.Time) { f.finishFeed(at, feed, read) })
+	f.startSideJob(sendEntries, JobRead, read.Run, func(at core.Time) { f.finishFeed(at, feed, read) })
 }
 
 // comparePrevious reads the entry that precedes the requested ones, and serves the request only if
@@ -112,7 +112,7 @@ func (f *feeder) startFeed(now core.Time, feed core.Feed) {
 // If the entry is unreadable, the Node's comparison of the lineages has to suffice.
 func (f *feeder) comparePrevious(feed core.Feed) {
 	read := f.r.log.NextRead(feed.From-1, feed.From-1, 1)
-	f.startSideJob(JobRead, read.Run, func(now core.Time) {
+	f.startSideJob(sendEntries, JobRead, read.Run, func(now core.Time) {
 		entries, err := f.r.log.FinishRead(read)
 		switch {
 		case errors.Is(err, tlog.ErrMoved):

@@ -123,7 +123,7 @@ func (in *incidents) start(now core.Time) {
 	in.dirty = false
 	var err error
 	run := func() { err = next.write(in.r.disk, in.r.cfg.Dir, incidentName) }
-	in.startSideJob(JobMaintenance, run, func(now core.Time) {
+	in.startSideJob(sideWork, JobMaintenance, run, func(now core.Time) {
 		response := Response{Result: cleared}
 		if err == nil {
 			in.file.acknowledge(cleared)

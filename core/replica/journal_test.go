@@ -33,6 +33,7 @@ type journal struct {
 	frozen    *kept
 	slots     [2]kept
 	imported  bool
+	full      bool // makes Full return true
 	spoil     bool // makes all further results and digests wrong
 	marks     []core.Digest
 	aside     []string
@@ -173,7 +174,6 @@ func (j *journal) freezeNow() {
 
 func (j *journal) Applied() core.Instance  { return j.At }
 func (j *journal) LogState() core.LogState { return j.Log }
-func (j *journal) Full() bool              { return j.freeze > 0 && j.active >= 2*j.freeze && j.frozen != nil }
 func (j *journal) Dirty() bool             { return j.dirty }
 func (j *journal) Need() int64             { return j.needs + int64(len(j.Updates)) }
 func (j *journal) Free() (uint64, error)   { return j.d.Free() }
@@ -185,6 +185,10 @@ func (j *journal) Immutable() core.Instance {
 		return 0
 	}
 	return j.frozen.At
+}
+
+func (j *journal) Full() bool {
+	return j.full || j.freeze > 0 && j.active >= 2*j.freeze && j.frozen != nil
 }
 
 func (j *journal) Freeze() bool {

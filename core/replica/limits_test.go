@@ -82,7 +82,7 @@ func TestReplica_NoUpdateWaitsLongerThanALeaseForThePipeline(t *testing.T) {
 	b := newBench(t, 1)
 	m := b.elect()
 	r := b.nodes[m]
-	r.memoryFull = true
+	b.sms[m].full = true
 	r.Submit(Request{Update: []byte("v"), Tag: "update"})
 	r.proposer.failLateQueue(b.now)
 	due := b.now.Add(r.cfg.Core.LeasePeriod)
@@ -94,7 +94,6 @@ func TestReplica_NoUpdateWaitsLongerThanALeaseForThePipeline(t *testing.T) {
 	require.ErrorIs(t, b.responseTo(m, "update"), ErrBusy)
 	require.ErrorIs(t, b.responseTo(m, "after it"), ErrBusy)
 	require.Equal(t, core.Never, r.proposer.queueDue())
-	r.memoryFull = false
 }
 
 // A new master serves no reads before it has applied its backlog, which may stall repeatedly while

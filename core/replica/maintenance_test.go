@@ -390,7 +390,7 @@ func TestReplica_ASnapshotThatCannotBeInstalledStopsTheNode(t *testing.T) {
 			r.step(b.now, core.DropMaster{})
 		}
 		r.installer.finishInstall(b.now, c.err)
-		require.Equal(t, c.stops, r.output.Fatal != nil, "%v", c.err)
+		require.Equal(t, c.stops, r.phase == exiting, "%v", c.err)
 		require.Equal(t, c.stops, r.installer.phase != installIdle)
 	}
 }

@@ -241,7 +241,7 @@ func (p *proposer) propose(now core.Time) {
 // mayPropose reports whether the pipeline, the state machine and the log have capacity for another
 // batch.
 func (p *proposer) mayPropose() bool {
-	return p.r.node.FreeSlots() > 0 && !p.r.memoryFull && !p.r.congested()
+	return p.r.node.FreeSlots() > 0 && !p.r.memoryFull() && !p.r.congested()
 }
 
 // failLateQueue fails all queued updates with ErrBusy once the master has made no progress with them

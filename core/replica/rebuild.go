@@ -10,6 +10,7 @@ func (r *Replica) rebuild(now core.Time) {
 	if r.rebuilding && r.applier.applied == r.sm.Applied() {
 		return
 	}
+	assert(!r.applier.busy(), "the state machine is not taken out of service during an apply job")
 	r.rebuilding = true
 	// The snapshot may be older than the current state. Refuse reads until the current instance has
 	// been applied again, so that they never go back in time.
@@ -17,7 +18,6 @@ func (r *Replica) rebuild(now core.Time) {
 	r.applier.applied = r.sm.Applied()
 	r.checkpointer.init(now)
 	r.freezer.init(now)
-	r.memoryFull = r.sm.Full()
 	r.publishView(nil, 0)
 	r.step(now, core.Rebuild{})
 }

@@ -133,7 +133,7 @@ func TestReopen_AFollowerStopsVotingAtOnceAndWaitsForItsJobs(t *testing.T) {
 	require.False(t, b.responded("u"))
 
 	b.drops = nil
-	b.nodes[f].feeder.startSideJob(JobRead, func() {}, func(core.Time) {})
+	b.nodes[f].feeder.startSideJob(sideWork, JobRead, func() {}, func(core.Time) {})
 	b.pass(time.Second)
 	require.Empty(t, b.reopens)
 	b.hold[f] = false

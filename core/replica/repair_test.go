@@ -211,14 +211,3 @@ func TestSuccession_ANodeWithADamagedLogStaysObsoleteAndKeepsItsFiles(t *testing
 		require.Equal(t, restartFirst, !slices.Contains(b.sms[m].Updates, "damaged"))
 	}
 }
-
-// No further checkpoint job runs until the store is repaired, so nothing else would end the wait.
-func TestRepair_ACheckpointThatFindsDamageEndsAnOutdatedWaitForMemory(t *testing.T) {
-	b := newBench(t, 1)
-	m := b.elect()
-	r := b.nodes[m]
-	r.memoryFull = true
-	r.checkpointer.finishSlice(b.now, &slice{err: core.ErrStoreDamaged})
-	require.True(t, r.repair.store.readOnly)
-	require.False(t, b.status(m).Full)
-}

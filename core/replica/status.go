@@ -200,7 +200,7 @@ func (r *Replica) Status(now core.Time) Status {
 	s.Undecided = n.Undecided()
 	s.Relocated = n.Relocated()
 	s.ConflictingPeers = n.ConflictingPeers()
-	s.Full = r.memoryFull
+	s.Full = r.memoryFull()
 	s.Rebuilding = r.rebuilding
 	s.Protocol = r.protocolStatus()
 	for _, a := range r.activities {

@@ -104,7 +104,7 @@ func (s *succession) compareNext(now core.Time) {
 			continue
 		}
 		read := s.r.log.NextRead(s.next, s.next, 1)
-		s.startSideJob(JobRead, read.Run, func(at core.Time) {
+		s.startSideJob(compareHistories, JobRead, read.Run, func(at core.Time) {
 			entries, err := s.r.log.FinishRead(read)
 			s.compareEntry(at, entries, err)
 		})

@@ -107,7 +107,7 @@ func (r *Replica) waitingFor(now core.Time) Wait {
 	case r.divergence.verdict == core.VerdictUnverified:
 		return Wait{Reason: WaitUnverified}
 	case r.rebuilding && r.repair.active(), r.repair.log.lost, r.repair.store.lost, r.repair.log.blocksApply,
-		r.repair.store.readOnly && r.memoryFull:
+		r.repair.store.readOnly && r.memoryFull():
 		return Wait{Reason: WaitRepair}
 	case r.rebuilding && len(r.snapshotSources()) == 0:
 		return Wait{Reason: WaitNoSnapshotSource}
