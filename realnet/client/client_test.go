@@ -374,6 +374,7 @@ func TestRefusedUpdatesAreRetried(t *testing.T) {
 		"not master":           {say: wire.AppendError(nil, command.CodeNotMaster, wire.MsgNotMaster), close: true},
 		"not master, a name":   {say: wire.AppendError(nil, command.CodeNotMaster, "n0"), close: true},
 		"not master, a ghost":  {say: wire.AppendError(nil, command.CodeNotMaster, "ghost"), close: true},
+		"not master, stopping": {say: wire.AppendError(nil, command.CodeNotMaster, "the node is stopping"), close: true},
 		"too many clients":     {say: wire.AppendError(nil, command.CodeMaxConnections, wire.MsgTooMany), close: true},
 		"going down, at first": {say: wire.AppendError(nil, command.CodeGoingDown, wire.MsgClosing), close: true},
 	} {

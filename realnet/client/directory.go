@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
@@ -186,7 +185,7 @@ func (d *directory) fetchMembers(ctx context.Context, n *node) (m *clusterinfo.M
 	ctx, cancel := context.WithTimeout(ctx, 2*d.client.cfg.DialTimeout)
 	defer cancel()
 	reply, _, err := n.sendExclusive(ctx, wire.OpUserHook, membersRequest(), thisNode)
-	if reply.Err != nil && reply.Err.Code != command.CodeMaxConnections && reply.Err.Code != command.CodeGoingDown {
+	if reply.Err != nil && !mayRetry(reply.Err.Code, false) {
 		n.skipMembersUntil.Store(new(time.Now().Add(membersRetryInterval)))
 	}
 	if err != nil || reply.Err != nil {

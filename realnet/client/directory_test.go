@@ -140,6 +140,23 @@ func TestMembers_AServerWithoutMembershipSupportIsNotAskedRepeatedly(t *testing.
 	require.ErrorIs(t, err, ErrRefused)
 }
 
+// A refusal from a stopping node must not be mistaken for a lack of support, which would make the client
+// skip the check of the cluster incarnation.
+func TestMembers_AStoppingNodeIsAskedAgain(t *testing.T) {
+	c := newCluster(t, "a")
+	f := c.nodes[0]
+	c.set(func() { f.members = membership(1, f) })
+	cl := c.client(noPolls)
+	n := cl.directory.named("a")
+	cl.directory.fetchMembers(testContext(t), n) // leaves an idle connection
+
+	c.set(func() { f.stops = true })
+	cl.directory.fetchMembers(testContext(t), n)
+	require.False(t, n.skipsMembers())
+	_, err := n.open(testContext(t), thisNode)
+	require.ErrorContains(t, err, "the node is stopping")
+}
+
 func TestMembers_BadResponsesAreRefused(t *testing.T) {
 	for _, text := range []string{"", "[]", `{"members":[` + strings.Repeat("{},", maxMembers) + "{}]}", strings.Repeat(" ", maxMembersBytes) + "{}"} {
 		_, err := decodeMembers([]byte(text))

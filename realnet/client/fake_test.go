@@ -49,6 +49,7 @@ type fake struct {
 	members *clusterinfo.Membership
 	asked   int    // number of membership requests
 	id      string // the cluster ID, if it is not "ricky"
+	stops   bool   // the node refuses membership requests, as it does while it stops
 	hidesID bool   // the node does not serve identification requests
 	// frozen makes the node stop responding without closing its connections. unreachable also
 	// makes attempts to connect to it hang.
@@ -283,6 +284,8 @@ func (f *fake) respond(r wire.Request) (b []byte, closes bool) {
 			o = command.Some([]byte(f.master))
 		}
 		return wire.AppendOption(wire.AppendOK(nil), o), false
+	case r.Op == wire.OpUserHook && f.stops:
+		return fail(command.CodeNotMaster, "the node is stopping")
 	case r.Op == wire.OpUserHook:
 		if f.asked++; f.members == nil {
 			return fail(command.CodeUserHookNotFound, r.Name)

@@ -108,7 +108,7 @@ func (n *node) open(ctx context.Context, a affinity) (l link, err error) {
 		return l, errStalled
 	case ctx.Err() != nil:
 		return l, context.Cause(ctx)
-	case refusal == nil, refusal.Code == command.CodeMaxConnections, refusal.Code == command.CodeGoingDown:
+	case refusal == nil, mayRetry(refusal.Code, false):
 		return l, err
 	case refusal.Code == command.CodeUserHookNotFound:
 		n.skipMembersUntil.Store(new(time.Now().Add(membersRetryInterval)))

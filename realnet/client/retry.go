@@ -224,8 +224,8 @@ func mayRetry(code command.Code, update bool) bool {
 }
 
 // followRedirect updates the cached master after node from has rejected a request with e. For
-// CodeNotMaster, the error message is the name of the actual master, which becomes the target of
-// the next attempt.
+// CodeNotMaster, the error message is usually the name of the actual master, which becomes the
+// target of the next attempt.
 func (c *Client) followRedirect(from *node, e *command.Error) {
 	if e.Code == command.CodeMaxConnections {
 		return // the master is busy, so retry on the same node

@@ -112,7 +112,7 @@ func (v *Server) checkUpdate(u command.Update) error {
 		return &command.Error{Code: command.CodeNotMaster, Message: name}
 	}
 	if v.draining.Err() != nil {
-		return &command.Error{Code: command.CodeMaxConnections, Message: MsgStopping}
+		return &command.Error{Code: command.CodeNotMaster, Message: MsgStopping}
 	}
 	return limitErr
 }

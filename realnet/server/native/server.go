@@ -134,6 +134,8 @@ func (v *Server) Start() {
 }
 
 // MsgStopping is the message with which a stopping node refuses a request that it has not executed.
+// Its code is command.CodeNotMaster, the only one after which the Python clients of the OCaml Arakoon
+// repeat an update.
 const MsgStopping = "the node is stopping"
 
 // Drain closes the listeners, ends the watches, refuses further updates, and closes the connections that wait for no
@@ -158,13 +160,15 @@ func (v *Server) closeListeners() {
 }
 
 // Close closes the listeners and all connections, and waits for their goroutines to exit. It must
-// be called after the node loop has stopped, so that no further responses are delivered.
+// be called after the node loop has stopped, so that no further responses are delivered. Idle
+// connections get the same refusal as from Drain.
 func (v *Server) Close() {
 	v.stopReports()
 	v.closeListeners()
 	v.mu.Lock()
 	v.closed = true
 	for s := range v.sessions { // order does not matter: all sessions are closed
+		s.drain() // a node that reopens its files, or whose stop is cut short, has not called Drain
 		s.kill()
 	}
 	v.mu.Unlock()

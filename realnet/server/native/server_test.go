@@ -238,9 +238,40 @@ func TestServer_DrainWaitsForResponsesAndReportsWhatItHasNotExecuted(t *testing.
 	require.Nil(t, busy.Receive(wire.OpSet).Err)
 	require.Nil(t, pipelining.Receive(wire.OpSet).Err)
 	for _, p := range []*nettest.RawClient{idle, busy, pipelining} {
-		require.Equal(t, &command.Error{Code: command.CodeMaxConnections, Message: MsgStopping}, p.Receive(wire.OpSet).Err)
+		require.Equal(t, &command.Error{Code: command.CodeNotMaster, Message: MsgStopping}, p.Receive(wire.OpSet).Err)
 	}
 	d.waitHeld(2)
+}
+
+// A refusal would make the client repeat an update that may have been executed.
+func TestServer_CloseRefusesOnlyOnIdleConnections(t *testing.T) {
+	d := newFakeBackend(t)
+	d.hold = true
+	var v *Server
+	addr := d.serve(func(s *Server) { v = s })
+	idle, busy := nettest.Connect(t, addr), nettest.Connect(t, addr)
+	idle.Send(wire.AppendCommand(nil, wire.OpWhoMaster))
+	idle.Receive(wire.OpWhoMaster)
+	busy.Send(nettest.Set("k", "1"))
+	d.waitHeld(1)
+	nettest.Eventually(t, "both sessions wait for input", func() bool { return v.receivingSessions() == 2 })
+
+	v.Close()
+	require.Equal(t, hex.EncodeToString(wire.AppendError(nil, command.CodeNotMaster, MsgStopping)), idle.ReadToEnd())
+	require.Empty(t, busy.ReadToEnd())
+}
+
+func (v *Server) receivingSessions() (n int) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	for s := range v.sessions { // order does not matter
+		s.mu.Lock()
+		if s.receiving {
+			n++
+		}
+		s.mu.Unlock()
+	}
+	return n
 }
 
 // Each run of consecutive reads shares one view, which is taken after the earlier updates have

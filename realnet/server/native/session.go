@@ -126,16 +126,16 @@ func (s *session) killLocked() {
 func (s *session) evict() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.dismissLocked(wire.MsgTooMany)
+	s.dismissLocked(command.CodeMaxConnections, wire.MsgTooMany)
 	s.killLocked()
 }
 
-// dismissLocked closes the connection if it is idle. The client is first sent a "too many clients"
-// error with the given message, which it reads as the response to its next request. That request is
-// never executed, even if it is already in transit. s.mu must be held.
-func (s *session) dismissLocked(message string) {
+// dismissLocked closes the connection if it is idle. The client is first sent the given error,
+// which it reads as the response to its next request. That request is never executed, even if it is
+// already in transit. s.mu must be held.
+func (s *session) dismissLocked(code command.Code, message string) {
 	if s.receiving && s.queued == 0 && !s.dead && !s.ending {
-		guard.WriteLast(s.nc, wire.AppendError(nil, command.CodeMaxConnections, message))
+		guard.WriteLast(s.nc, wire.AppendError(nil, code, message))
 		s.killLocked()
 	}
 }
@@ -144,7 +144,7 @@ func (s *session) dismissLocked(message string) {
 func (s *session) drain() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.dismissLocked(MsgStopping)
+	s.dismissLocked(command.CodeNotMaster, MsgStopping)
 	return s.dead || s.ending
 }
 
