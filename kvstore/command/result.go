@@ -44,7 +44,7 @@ type Code uint32
 const (
 	CodeOK                  Code = 0x00
 	CodeNoMagic             Code = 0x01 // the only error code that is sent without a message
-	CodeNotMaster           Code = 0x04 // the message is usually the master's name, or "None"
+	CodeNotMaster           Code = 0x04 // not executed; the message is usually the master's name, or "None"
 	CodeNotFound            Code = 0x05 // the message is usually the key, or NotFoundText
 	CodeWrongCluster        Code = 0x06 // defined by the protocol, but never sent
 	CodeAssertionFailed     Code = 0x07 // the message is the key, or the expected and actual keys

@@ -390,6 +390,17 @@ func TestRefusedUpdatesAreRetried(t *testing.T) {
 	}
 }
 
+// A round of discovery after each refusal would add to the load of the master.
+func TestABusyMasterIsNotForgotten(t *testing.T) {
+	for _, code := range []command.Code{command.CodeNotMaster, command.CodeMaxConnections} {
+		c := newCluster(t, "n0").client()
+		require.NoError(t, c.Set(testContext(t), "k", nil))
+		master := c.finder.known()
+		c.followRedirect(master, &command.Error{Code: code, Message: wire.MsgBusy})
+		require.Same(t, master, c.finder.known())
+	}
+}
+
 // Requests that were pipelined after a refused request were not executed either. All of them are
 // sent again, and each is executed once.
 func TestUpdatesPipelinedAfterARefusalAreExecutedOnce(t *testing.T) {

@@ -227,7 +227,7 @@ func mayRetry(code command.Code, update bool) bool {
 // CodeNotMaster, the error message is usually the name of the actual master, which becomes the
 // target of the next attempt.
 func (c *Client) followRedirect(from *node, e *command.Error) {
-	if e.Code == command.CodeMaxConnections {
+	if e.Code == command.CodeMaxConnections || e.Message == wire.MsgBusy {
 		return // the master is busy, so retry on the same node
 	}
 	c.finder.forget(from)

@@ -16,6 +16,12 @@ const (
 	MsgOnWitness      = "Operation not supported on witness nodes"
 )
 
+// MsgBusy is sent if the node's request queues are full. For a read or an update its code is
+// CodeNotMaster, because the clients of the OCaml Arakoon expect to wait for a busy master and retry
+// after no other code. For an admin command, and in releases up to 0.4.0, its code is
+// CodeMaxConnections. Clients match on this text, so it must not change.
+const MsgBusy = "too many requests are waiting: nothing was done, try again later"
+
 // MsgTLSOnly is sent with CodeNotSupported when a client connects without TLS to a port that
 // requires it. Clients match on this text, so it must not change.
 const MsgTLSOnly = "this port speaks TLS only: give the client the cluster's CA (tls_ca_cert)"

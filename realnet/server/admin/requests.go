@@ -17,7 +17,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/address"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/host"
-	"github.com/openvstorage/arakoon-go/realnet/server/native"
+	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
 // ClusterHeader is the HTTP header that must contain the cluster ID in every POST request to the
@@ -184,7 +184,7 @@ func (s *Server) execute(w http.ResponseWriter, r *http.Request, o guard.AuditEn
 	case errors.Is(err, host.ErrStopped):
 		s.refuse(w, o, http.StatusServiceUnavailable, err.Error())
 	case errors.Is(err, replica.ErrBusy):
-		s.refuse(w, o, http.StatusServiceUnavailable, native.MsgBusy)
+		s.refuse(w, o, http.StatusServiceUnavailable, wire.MsgBusy)
 	default:
 		if refused, ok := errors.AsType[*replica.Refused](err); ok {
 			w.Header().Set(ReasonHeader, refused.Reason.String())

@@ -195,7 +195,7 @@ func (s *session) auditedUpdate(r *wire.Request, verb, object string) bool {
 		alive = s.enqueue(c) && s.submitUpdates() && s.waitIdle()
 		s.failure = s.outcome(c)
 	}
-	if codeOf(s.failure) != command.CodeNotMaster { // redirected requests are audited by the master instead
+	if codeOf(s.failure) != command.CodeNotMaster { // the client retries, and the master audits that attempt
 		s.audit(verb, object, s.failure)
 	}
 	return alive

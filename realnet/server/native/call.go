@@ -42,9 +42,6 @@ type Call struct {
 	abandoned     bool // the session has stopped waiting for the view
 }
 
-// MsgBusy is the error message sent to a client when the node's request queues are full.
-const MsgBusy = "too many requests are waiting: nothing was done, try again later"
-
 // HandTo submits the call to r, using the Call as the request's tag. It must be called from the
 // node loop.
 func (c *Call) HandTo(r *replica.Replica) {
@@ -126,7 +123,7 @@ func (c *Call) failure(err error) command.Result {
 	case errors.Is(err, replica.ErrNotMaster):
 		return command.Failed(command.CodeNotMaster, wire.MsgNotMaster)
 	case errors.Is(err, replica.ErrBusy):
-		return command.Failed(command.CodeMaxConnections, MsgBusy)
+		return command.Failed(command.CodeNotMaster, wire.MsgBusy)
 	case errors.As(err, &refused):
 		return command.Failed(command.CodeBadInput, command.CallRefused(refused.Function, "node "+refused.Node+" does not have this function: restart that node with a binary that includes it"))
 	case errors.Is(err, replica.ErrDiskFull), errors.Is(err, replica.ErrSizeLimit), errors.Is(err, replica.ErrOldVersion):

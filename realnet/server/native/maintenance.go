@@ -133,7 +133,7 @@ func adminError(err error) error {
 	case errors.Is(err, replica.ErrUnconfirmed):
 		return &command.Error{Code: command.CodeInconsistentRead, Message: err.Error()}
 	case errors.Is(err, replica.ErrBusy):
-		return &command.Error{Code: command.CodeMaxConnections, Message: MsgBusy}
+		return &command.Error{Code: command.CodeMaxConnections, Message: wire.MsgBusy}
 	default:
 		return err
 	}

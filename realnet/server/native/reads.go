@@ -301,7 +301,7 @@ func (s *session) requestView(c *Call) (*kvstore.View, core.Instance, *command.E
 		if errors.Is(err, host.ErrStopped) {
 			return nil, 0, nil
 		}
-		return nil, 0, &command.Error{Code: command.CodeMaxConnections, Message: MsgBusy}
+		return nil, 0, &command.Error{Code: command.CodeNotMaster, Message: wire.MsgBusy}
 	}
 	if !s.wait(func() bool { return c.done }) {
 		s.abandon(c)
@@ -311,7 +311,7 @@ func (s *session) requestView(c *Call) (*kvstore.View, core.Instance, *command.E
 	case err == nil:
 		return c.response.View.(*kvstore.View), c.response.Instance, nil
 	case errors.Is(err, replica.ErrBusy):
-		return nil, 0, &command.Error{Code: command.CodeMaxConnections, Message: MsgBusy}
+		return nil, 0, &command.Error{Code: command.CodeNotMaster, Message: wire.MsgBusy}
 	case errors.Is(err, replica.ErrNoView) && c.dirty:
 		return nil, 0, &command.Error{Code: command.CodeInconsistentRead, Message: err.Error()}
 	default:

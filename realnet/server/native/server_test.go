@@ -351,7 +351,7 @@ func TestServer_NothingAfterARefusalIsExecuted(t *testing.T) {
 		void bool
 	}{ // the cases are independent
 		"not master":      {replica.ErrNotMaster, command.CodeNotMaster, true},
-		"busy":            {replica.ErrBusy, command.CodeMaxConnections, true},
+		"busy":            {replica.ErrBusy, command.CodeNotMaster, true},
 		"outcome unknown": {replica.ErrOutcomeUnknown, command.CodeNoLongerMaster, false},
 		"refused":         {&command.Error{Code: command.CodeBadInput, Message: "x"}, command.CodeBadInput, false},
 	} {
@@ -437,7 +437,7 @@ func TestServer_BusyIsReported(t *testing.T) {
 	d.refuse = replica.ErrBusy
 	p := nettest.Connect(t, d.serve(nil))
 	p.Send(nettest.Set("a", ""), nettest.Set("b", ""))
-	require.Equal(t, hex.EncodeToString(wire.AppendError(nil, command.CodeMaxConnections, MsgBusy)), p.ReadToEnd())
+	require.Equal(t, hex.EncodeToString(wire.AppendError(nil, command.CodeNotMaster, wire.MsgBusy)), p.ReadToEnd())
 }
 
 // An update that finds the mailbox full is refused after the responses to earlier updates. No later
@@ -456,7 +456,7 @@ func TestServer_NothingOvertakesAFullMailbox(t *testing.T) {
 	p.Send(nettest.Set("c", ""))
 	d.respond(calls, nil)
 	require.Nil(t, p.Receive(wire.OpSet).Err)
-	require.Equal(t, hex.EncodeToString(wire.AppendError(nil, command.CodeMaxConnections, MsgBusy)), p.ReadToEnd())
+	require.Equal(t, hex.EncodeToString(wire.AppendError(nil, command.CodeNotMaster, wire.MsgBusy)), p.ReadToEnd())
 	nettest.Eventually(t, "the end of the session", func() bool { v.mu.Lock(); defer v.mu.Unlock(); return len(v.sessions) == 0 })
 	d.waitHeld(1)
 }

@@ -19,7 +19,6 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
-	"github.com/openvstorage/arakoon-go/realnet/server/native"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 	"github.com/openvstorage/arakoon-go/sim/simtest/internal/host"
 )
@@ -151,12 +150,12 @@ func closedAfterBusy(replies []wire.Reply, err error) bool {
 		return false
 	}
 	last := replies[len(replies)-1].Err
-	return last != nil && last.Code == command.CodeMaxConnections && last.Message == native.MsgBusy
+	return last != nil && last.Code == command.CodeNotMaster && last.Message == wire.MsgBusy
 }
 
 func TestOnlyABusyResponseExcusesAClosedConnection(t *testing.T) {
-	busy := wire.Reply{Err: &command.Error{Code: command.CodeMaxConnections, Message: native.MsgBusy}}
-	other := wire.Reply{Err: &command.Error{Code: command.CodeMaxConnections, Message: "too many clients"}}
+	busy := wire.Reply{Err: &command.Error{Code: command.CodeNotMaster, Message: wire.MsgBusy}}
+	other := wire.Reply{Err: &command.Error{Code: command.CodeNotMaster, Message: wire.MsgNotMaster}}
 	require.True(t, closedAfterBusy([]wire.Reply{{}, busy}, io.EOF))
 	require.False(t, closedAfterBusy([]wire.Reply{{}, busy}, os.ErrDeadlineExceeded))
 	require.False(t, closedAfterBusy([]wire.Reply{busy, {}}, io.EOF))
