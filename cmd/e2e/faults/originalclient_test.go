@@ -23,8 +23,8 @@ import (
 // The read and the update each have their own client, so that each is the first request on a
 // connection that was idle while the master stopped.
 func TestOriginalClientSurvivesAStopOfTheMaster(t *testing.T) {
-	// The lease is long, because an unplanned election could leave the outcome of an update unknown.
-	cluster, _ := harness.StartCluster(t, localcluster.Options{Lease: 10 * time.Second})
+	// The lease is longer than usual, because an unplanned election could leave the outcome of an update unknown.
+	cluster, _ := harness.StartCluster(t, localcluster.Options{Lease: 4 * time.Second})
 	ctx := waitContext(t)
 	require.NoError(t, harness.WaitHealthy(ctx, cluster))
 	reader := newOriginalClient(t, cluster)
