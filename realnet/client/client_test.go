@@ -374,6 +374,7 @@ func TestRefusedUpdatesAreRetried(t *testing.T) {
 		"not master":           {say: wire.AppendError(nil, command.CodeNotMaster, wire.MsgNotMaster), close: true},
 		"not master, a name":   {say: wire.AppendError(nil, command.CodeNotMaster, "n0"), close: true},
 		"not master, a ghost":  {say: wire.AppendError(nil, command.CodeNotMaster, "ghost"), close: true},
+		"not master, stopping": {say: wire.AppendError(nil, command.CodeNotMaster, "the node is stopping"), close: true},
 		"too many clients":     {say: wire.AppendError(nil, command.CodeMaxConnections, wire.MsgTooMany), close: true},
 		"going down, at first": {say: wire.AppendError(nil, command.CodeGoingDown, wire.MsgClosing), close: true},
 	} {
@@ -386,6 +387,17 @@ func TestRefusedUpdatesAreRetried(t *testing.T) {
 			require.Equal(t, None, old)
 			require.Equal(t, 1, cl.executed())
 		})
+	}
+}
+
+// A round of discovery after each refusal would add to the load of the master.
+func TestABusyMasterIsNotForgotten(t *testing.T) {
+	for _, code := range []command.Code{command.CodeNotMaster, command.CodeMaxConnections} {
+		c := newCluster(t, "n0").client()
+		require.NoError(t, c.Set(testContext(t), "k", nil))
+		master := c.finder.known()
+		c.followRedirect(master, &command.Error{Code: code, Message: wire.MsgBusy})
+		require.Same(t, master, c.finder.known())
 	}
 }
 

@@ -238,9 +238,40 @@ func TestServer_DrainWaitsForResponsesAndReportsWhatItHasNotExecuted(t *testing.
 	require.Nil(t, busy.Receive(wire.OpSet).Err)
 	require.Nil(t, pipelining.Receive(wire.OpSet).Err)
 	for _, p := range []*nettest.RawClient{idle, busy, pipelining} {
-		require.Equal(t, &command.Error{Code: command.CodeMaxConnections, Message: MsgStopping}, p.Receive(wire.OpSet).Err)
+		require.Equal(t, &command.Error{Code: command.CodeNotMaster, Message: MsgStopping}, p.Receive(wire.OpSet).Err)
 	}
 	d.waitHeld(2)
+}
+
+// A refusal would make the client repeat an update that may have been executed.
+func TestServer_CloseRefusesOnlyOnIdleConnections(t *testing.T) {
+	d := newFakeBackend(t)
+	d.hold = true
+	var v *Server
+	addr := d.serve(func(s *Server) { v = s })
+	idle, busy := nettest.Connect(t, addr), nettest.Connect(t, addr)
+	idle.Send(wire.AppendCommand(nil, wire.OpWhoMaster))
+	idle.Receive(wire.OpWhoMaster)
+	busy.Send(nettest.Set("k", "1"))
+	d.waitHeld(1)
+	nettest.Eventually(t, "both sessions wait for input", func() bool { return v.receivingSessions() == 2 })
+
+	v.Close()
+	require.Equal(t, hex.EncodeToString(wire.AppendError(nil, command.CodeNotMaster, MsgStopping)), idle.ReadToEnd())
+	require.Empty(t, busy.ReadToEnd())
+}
+
+func (v *Server) receivingSessions() (n int) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	for s := range v.sessions { // order does not matter
+		s.mu.Lock()
+		if s.receiving {
+			n++
+		}
+		s.mu.Unlock()
+	}
+	return n
 }
 
 // Each run of consecutive reads shares one view, which is taken after the earlier updates have
@@ -320,7 +351,7 @@ func TestServer_NothingAfterARefusalIsExecuted(t *testing.T) {
 		void bool
 	}{ // the cases are independent
 		"not master":      {replica.ErrNotMaster, command.CodeNotMaster, true},
-		"busy":            {replica.ErrBusy, command.CodeMaxConnections, true},
+		"busy":            {replica.ErrBusy, command.CodeNotMaster, true},
 		"outcome unknown": {replica.ErrOutcomeUnknown, command.CodeNoLongerMaster, false},
 		"refused":         {&command.Error{Code: command.CodeBadInput, Message: "x"}, command.CodeBadInput, false},
 	} {
@@ -406,7 +437,7 @@ func TestServer_BusyIsReported(t *testing.T) {
 	d.refuse = replica.ErrBusy
 	p := nettest.Connect(t, d.serve(nil))
 	p.Send(nettest.Set("a", ""), nettest.Set("b", ""))
-	require.Equal(t, hex.EncodeToString(wire.AppendError(nil, command.CodeMaxConnections, MsgBusy)), p.ReadToEnd())
+	require.Equal(t, hex.EncodeToString(wire.AppendError(nil, command.CodeNotMaster, wire.MsgBusy)), p.ReadToEnd())
 }
 
 // An update that finds the mailbox full is refused after the responses to earlier updates. No later
@@ -425,7 +456,7 @@ func TestServer_NothingOvertakesAFullMailbox(t *testing.T) {
 	p.Send(nettest.Set("c", ""))
 	d.respond(calls, nil)
 	require.Nil(t, p.Receive(wire.OpSet).Err)
-	require.Equal(t, hex.EncodeToString(wire.AppendError(nil, command.CodeMaxConnections, MsgBusy)), p.ReadToEnd())
+	require.Equal(t, hex.EncodeToString(wire.AppendError(nil, command.CodeNotMaster, wire.MsgBusy)), p.ReadToEnd())
 	nettest.Eventually(t, "the end of the session", func() bool { v.mu.Lock(); defer v.mu.Unlock(); return len(v.sessions) == 0 })
 	d.waitHeld(1)
 }
