@@ -137,6 +137,7 @@ func (c *cache) entries(from, through core.Instance, maxBytes int) []core.Entry 
 		if s.Instance == 0 || len(run) > 0 && bytes > maxBytes || len(run) == core.MaxEntries {
 			break
 		}
+		assert(s.Instance == from, "a slot of the cache holds only the entry of its own instance")
 		run = append(run, s.Entry)
 		from++
 	}

@@ -75,6 +75,14 @@ func isNoSpace(err error) bool {
 	return errors.Is(err, disk.ErrFull) && !errors.As(err, new(syncError))
 }
 
+// assert panics unless the given rule holds. A rule concerns only the program's own logic, so no input
+// may be able to break it. Use assertf if the report needs values.
+func assert(holds bool, rule string) {
+	if !holds {
+		assertf("%s", rule)
+	}
+}
+
 // assertf panics to report a violated internal invariant.
 func assertf(format string, args ...any) {
 	panic("tlog: " + fmt.Sprintf(format, args...))

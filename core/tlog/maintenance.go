@@ -289,7 +289,10 @@ func (l *Log) finishRemove(j *MaintenanceJob) {
 	if s.number != j.number {
 		assertf("segment %d was removed, but the oldest segment is %d", j.number, s.number)
 	}
+	assert(s.superseded || s.max < j.manifest.base, "the manifest marks all entries of a removed segment as obsolete")
+	assert(j.manifest.oldest == l.segments[1].number, "the manifest names the oldest remaining segment")
 	u := &l.maintenance
+	assert(j.manifest.serial == u.serial+1, "no other manifest is written while a removal is in flight")
 	u.serial = j.manifest.serial
 	if u.compress != nil && u.compress.number == s.number {
 		// The removed segment was partly compressed. Abandon the unfinished work and delete the
@@ -308,6 +311,7 @@ func (l *Log) finishRemove(j *MaintenanceJob) {
 // finishCompress marks the segment as compressed if the job has written its last chunk.
 func (l *Log) finishCompress(j *MaintenanceJob) {
 	c := j.compress
+	assert(c == l.maintenance.compress, "a compression is not abandoned while one of its jobs is in flight")
 	if !j.done {
 		return
 	}
@@ -316,6 +320,7 @@ func (l *Log) finishCompress(j *MaintenanceJob) {
 	if i < 0 {
 		return
 	}
+	assert(i+1 < len(l.segments), "the active segment is never compressed")
 	s := &l.segments[i]
 	if c.shrinksLittle {
 		s.shrinksLittle = true

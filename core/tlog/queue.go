@@ -105,6 +105,7 @@ func (q *queue) drop(prefix queuePrefix) {
 	if prefix.partial > 0 {
 		q.appends[0].count -= prefix.partial
 	}
+	assert(!q.empty() || len(q.recs) == 0 && q.bytes == 0, "a queue without appends holds no records and counts no bytes")
 }
 
 // dropFront zeroes the first n elements of list and returns the rest. It avoids copying, because a

@@ -83,6 +83,7 @@ func (l *Log) FinishRead(j *ReadJob) ([]core.Entry, error) {
 	if len(j.entries) == 0 && j.err == nil {
 		assertf("FinishRead called with a job that has not run")
 	}
+	assert(len(j.entries) == 0 || j.entries[len(j.entries)-1].Instance <= j.through, "a read returns no entry beyond the requested range")
 	l.readBuf = j.buf
 	for i := range j.scans {
 		l.mergeScan(&j.scans[i])

@@ -30,9 +30,11 @@ func (l *Log) newest() *segment { return &l.segments[len(l.segments)-1] }
 // a new segment, that segment is added to the list.
 func (l *Log) addBatch(p placement) {
 	if l.newest().number != p.segment {
+		assert(p.segment > l.newest().number, "segment numbers only grow")
 		l.segments = append(l.segments, segment{number: p.segment, salt: p.salt, batchesOffset: l.w.batchesOffset})
 	}
 	s := l.newest()
+	assert(p.off >= s.end, "a batch never overwrites a durable one")
 	s.end = p.end
 	s.margin = l.w.id.hasMargin(p.segment)
 	s.summary = l.w.summary

@@ -135,10 +135,13 @@ func (l *Log) FinishSync(j *SyncJob) (durable core.Position, err error) {
 		return l.durable, j.err
 	}
 	if j.completes != 0 {
+		assert(j.completes > l.durable, "the durable position only grows")
 		l.durable = j.completes
 	}
 	l.applyNotices(j)
 	l.queue.drop(j.prefix)
+	assert(l.queue.empty() == (l.durable == l.queue.last), "an append leaves the queue exactly when it is reported as durable")
+	assert(!l.queue.empty() || l.w.state.Promised == l.state.Promised, "the last batch holds the latest promise once all appends are durable")
 	l.endsWithMarker = j.isMarker
 	l.batches++
 	l.written += j.placement.end - j.placement.off

@@ -59,6 +59,7 @@ type placement struct {
 
 // writeBatch writes recs, in order, as one batch. It does not sync the file.
 func (w *writer) writeBatch(recs []core.Record, state core.HardState) (placement, error) {
+	assert(w.dirtyEnd == 0, "the remains of a failed write are zeroed before another batch is written")
 	h := batchHeader{segment: w.head.number, offset: w.end, number: w.nextNumber, prevCRC: w.prevCRC,
 		state: state, prevTable: w.table}
 	placed := placement{segment: w.head.number, salt: w.head.salt, number: w.nextNumber, off: w.end}
@@ -171,6 +172,7 @@ func (w *writer) updateID(id idFile) error {
 	if id == w.id {
 		return nil
 	}
+	assert(id.newest >= w.id.newest && id.minVersion >= w.id.minVersion, "the ID file never returns to an older segment or version")
 	if err := writeID(w.d, w.opts.Dir, &id); err != nil {
 		return err
 	}
@@ -326,6 +328,8 @@ func (w *writer) undo(old *writer) {
 // beginSegment creates the file for the next segment and positions the writer at its first batch.
 // It leaves space for the header, which publish writes.
 func (w *writer) beginSegment(h segmentHeader) error {
+	// The new segment would otherwise get the number of the active one, and overwrite its file.
+	assert(w.head.number <= w.id.newest, "a segment begins only after the previous one was published or undone")
 	var salt [8]byte
 	w.opts.Rand(salt[:])
 	h.number = w.id.newest + 1
