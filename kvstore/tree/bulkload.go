@@ -61,6 +61,7 @@ func (b *Builder) Pack() { b.builder.packed = true }
 // Add appends an entry. It returns an error if key is not greater than the previous key. After any
 // error, the caller must call Abort.
 func (b *Builder) Add(key string, value []byte) error {
+	assert(!b.closed, "no entry is added to a finished or aborted file")
 	if b.hasLast && key <= b.lastKey {
 		return fmt.Errorf("tree: key %q is not greater than the previous key %q", key, b.lastKey)
 	}
@@ -151,6 +152,7 @@ func (b *Builder) Finish(m Meta, wantKeys uint64, wantSum Digest) error {
 
 // FinishBoth is like Finish, but verifies the key counts and digests of both trees.
 func (b *Builder) FinishBoth(m Meta, first, second Totals) error {
+	assert(!b.closed, "a file is finished at most once, and never after it was aborted")
 	if !m.TwoTrees && second.Keys > 0 {
 		assertf("file without Meta.TwoTrees would drop the second tree")
 	}

@@ -71,6 +71,7 @@ func (c *Checkpoint) Run() error {
 }
 
 func (c *Checkpoint) run() error {
+	assert(c.t.running == c, "an abandoned checkpoint never runs again")
 	c.merge.pagesRead = 0
 	for n := 0; c.phase != phaseMeta && n < pageSteps*c.t.slicePages && c.w.unsynced < c.t.slicePages && c.merge.pagesRead < pageVisits*c.t.slicePages; n++ {
 		phaseDone, err := c.step()
@@ -131,6 +132,7 @@ func (c *Checkpoint) step() (bool, error) {
 // prepare copies the tree's free list and releases the pages that have become reusable. No lock is
 // needed, because the tree does not modify its free list while a checkpoint is in progress.
 func (c *Checkpoint) prepare() error {
+	assert(c.reusableThrough <= min(c.t.slots[0].ckpt, c.t.slots[1].ckpt), "a page is reused only if neither meta slot refers to it")
 	c.freeList = c.t.freeList.clone()
 	if !c.freeList.allocator.releasePending(c.reusableThrough) {
 		return fmt.Errorf("%w: the free list contains a page twice", ErrDamaged)
@@ -198,6 +200,8 @@ func (c *Checkpoint) finish() error {
 }
 
 func (c *Checkpoint) writeMeta() error {
+	assert(c.w.unsynced == 0, "all pages of a checkpoint are synced before its meta page is written")
+	assert(c.slot != newestOf(&c.t.slots), "the meta page of the newest checkpoint is never overwritten")
 	c.w.written++
 	if _, err := c.t.file.WriteAt(c.meta.encode(), int64(c.slot)*PageSize); err != nil {
 		return fmt.Errorf("tree: cannot write the meta page: %w", syncError{err})
