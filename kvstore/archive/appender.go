@@ -122,6 +122,7 @@ func (a *Archiver) performStep() bool {
 	if a.term.mode == modeDraining {
 		p.step = stepAppend
 	}
+	assert(a.term.mode != modeChecking || p.step == stepMarker, "a follower only checks the marker")
 	switch p.step {
 	case stepMarker:
 		return a.checkOrClaimMarker()
@@ -533,6 +534,7 @@ const entryOverhead = 32
 
 func (a *Archiver) writeSegment() {
 	p := &a.appender
+	assert(p.known, "a segment continues only an end that is part of this node's branch")
 	t := p.tail
 	values := p.values
 	p.values = nil
@@ -555,6 +557,7 @@ func (a *Archiver) writeSegment() {
 		return Put(b, SegmentName(t.timeline, s.First()), data)
 	}
 	a.startLogJob("write a log segment", run, func() {
+		assert(t.timeline == p.tail.timeline && t.last == p.tail.end.Instance+1, "the recorded end does not move while a segment is written")
 		a.counters.Segments++
 		a.counters.SegmentBytes += uint64(size)
 		a.recoverAppender()

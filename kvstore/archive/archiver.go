@@ -247,6 +247,14 @@ func (a *Archiver) releaseAbandoned() {
 	}, func(error) {})
 }
 
+// assert panics unless the given rule holds. A rule concerns only the program's own logic, so no input
+// may be able to break it.
+func assert(holds bool, rule string) {
+	if !holds {
+		panic("archive: invariant violated: " + rule)
+	}
+}
+
 // stamper schedules the timestamps of an idle master. A point in time can be restored only once the
 // archive has an entry with a later stamp, because more entries might otherwise precede that point.
 type stamper struct {

@@ -128,6 +128,7 @@ func (a *Archiver) backupDue() bool {
 // operator is waiting.
 func (a *Archiver) startBulkJob(run func(Bucket) error, then func(error)) {
 	a.start(&a.bulkWorker, bulkTimeouts*a.opts.Timeout, run, func(err error) {
+		assert(a.term.mode == modeLeading && a.appender.known, "bulk work is abandoned when this node stops writing the current timeline")
 		if len(a.requests) == 0 {
 			a.keeper.nextJobAt = a.now.Add(min(a.now.Sub(a.bulkWorker.startedAt), maxPause))
 		}

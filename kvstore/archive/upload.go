@@ -77,6 +77,7 @@ func (a *Archiver) openCheckpoint(u *upload) {
 		case u.phase == uploadEnded:
 			snapshot.Close()
 		default:
+			assert(snapshot.Instance() >= u.atLeast, "a full backup includes every update that was acknowledged before it began")
 			u.phase = uploadWriting
 			u.progress.Phase = core.BackupWriting
 			u.snapshot = snapshot
@@ -147,6 +148,7 @@ func (u *upload) next(chunkBytes int) (piece []byte, err error) {
 // with entries that do not lead to the state in that backup.
 func (a *Archiver) commitUpload(u *upload) {
 	k := &a.keeper
+	assert(u.timeline == a.appender.tail.timeline, "a full backup is published only in the timeline in which it began")
 	if a.appender.tail.end.Instance < u.instance {
 		return
 	}

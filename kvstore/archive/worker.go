@@ -52,9 +52,7 @@ func (w *worker) busy() bool { return w.running || w.finished }
 
 // start runs a job on an idle worker. A later Tick passes its error to then.
 func (a *Archiver) start(w *worker, limit time.Duration, run func(Bucket) error, then func(error)) {
-	if w.busy() {
-		panic("archive: a job was started on a busy lane")
-	}
+	assert(!w.busy(), "a job starts only on an idle worker")
 	w.running = true
 	w.stopped.Store(false)
 	w.startedAt = a.now
