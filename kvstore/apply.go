@@ -226,6 +226,7 @@ func (s *Store) freeze(point bool) {
 	if s.readOnly {
 		return
 	}
+	assert(s.applyErr == nil, "the writes of a failed instance never reach a checkpoint")
 	imm := &immutableMemtable{memtable: s.txn.mutable.memtable, applied: s.applied, policy: s.Policy(), loads: s.Loads(),
 		writtenBytes: s.counters.memtableBytes,
 		meta: meta{atFreezePoint: point, chain: s.chain.value, entries: s.counters.entries, bytes: s.counters.bytes,
@@ -241,6 +242,7 @@ func (s *Store) freeze(point bool) {
 	s.counters.work = 0
 	for {
 		b := s.base.p.Load()
+		assert(b.immutable == nil, "a memtable is frozen only after the previous one has been checkpointed")
 		if s.base.p.CompareAndSwap(b, &base{immutable: imm, root: b.root, file: b.file}) {
 			return
 		}
@@ -295,6 +297,7 @@ func (s *Store) setLogState(log core.LogState) {
 
 // View implements core.Applier. The concrete type of the result is *View.
 func (s *Store) View() core.View {
+	assert(s.txn.mutable.base == nil, "a view is created only between two instances")
 	v := &View{memtable: s.txn.mutable.publish(), base: s.base.acquire(), applied: s.applied, chain: s.chain.value, policy: s.Policy(), fingerprints: &s.fingerprints, failedReads: &s.failedReads}
 	if s.mvcc != nil {
 		v.mvcc = s.mvcc.mutable.publish()

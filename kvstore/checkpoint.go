@@ -130,9 +130,7 @@ func (s *Store) NextSlice(logDurable bool) core.Slice {
 	if o.file == nil || o.checkpointErr != nil {
 		return nil
 	}
-	if o.sliceRunning {
-		panic("kvstore: NextSlice called while a slice is running")
-	}
+	assert(!o.sliceRunning, "at most one slice runs at a time")
 	if len(o.retired) > 0 {
 		s.closeRetired() // errors are ignored, because these files are no longer needed
 	}
@@ -153,6 +151,7 @@ func (s *Store) beginCheckpoint(logDurable bool) {
 	imm := s.base.p.Load().immutable
 	switch {
 	case imm != nil && logDurable:
+		assert(imm.applied >= o.file.tree.Meta().Applied, "a checkpoint is never older than the previous one in its file")
 		m := imm.meta
 		m.incarnation = o.incarnation
 		m.contentDigests = o.contentDigests
@@ -177,11 +176,10 @@ func (m *immutableMemtable) beginCheckpoint(t *tree.Tree, state tree.Meta) *tree
 // the next call to NextSlice restarts the checkpoint.
 func (s *Store) FinishSlice(done core.Slice) error {
 	o := &s.owner
-	if !o.sliceRunning {
-		panic("kvstore: FinishSlice called without a running slice")
-	}
+	assert(o.sliceRunning, "only a running slice is finished")
 	o.sliceRunning = false
 	c := o.running
+	assert(done.(*slice).tree == c.tree, "a finished slice belongs to the running checkpoint")
 	if c.immutable != nil {
 		made, all := c.tree.Progress()
 		c.immutable.progress.Store(uint32(made * progressScale / max(all, 1)))
@@ -211,6 +209,7 @@ func (s *Store) publishCheckpoint(c *checkpoint) {
 	o := &s.owner
 	root := o.file.tree.Root()
 	if c.immutable != nil {
+		assert(root.Meta().Applied == c.immutable.applied, "a finished checkpoint becomes the newest one of its file")
 		o.checkpointsDone++
 		s.recordContentDigest(c.immutable, root)
 	}
@@ -218,6 +217,7 @@ func (s *Store) publishCheckpoint(c *checkpoint) {
 		b := s.base.p.Load()
 		next := &base{immutable: b.immutable, root: root, file: o.file}
 		if c.immutable != nil {
+			assert(b.immutable == c.immutable, "the immutable memtable stays in place until its checkpoint is published")
 			next.immutable = nil
 		}
 		assertSameKeyCount(b, next)

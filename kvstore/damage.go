@@ -70,9 +70,9 @@ func (s *Store) Detached() bool {
 
 // scrubStep implements core.ScrubStep.
 type scrubStep struct {
-	opts *Options
-	file *file
-	step *tree.Scrub
+	store *Store // Run uses only its options
+	file  *file
+	step  *tree.Scrub
 }
 
 // Scrub implements core.Repairer.
@@ -81,17 +81,19 @@ func (s *Store) Scrub(from []byte, limit int64) core.ScrubStep {
 	if f == nil {
 		return nil
 	}
-	return &scrubStep{opts: &s.opts, file: f, step: f.tree.BeginScrub(from, limit)}
+	return &scrubStep{store: s, file: f, step: f.tree.BeginScrub(from, limit)}
 }
 
 // Run implements core.ScrubStep.
-func (s *scrubStep) Run() { s.step.Run(s.opts.Disk, s.opts.Path) }
+func (s *scrubStep) Run() { s.step.Run(s.store.opts.Disk, s.store.opts.Path) }
 
 // Finish implements core.ScrubStep.
 func (s *scrubStep) Finish() (next []byte, bytes int64, err error) {
+	// Run opens the file by its path, and would mistake the pages of another file for damage.
+	assert(s.file == s.store.owner.file, "the store file is not replaced during a step of the scrub")
 	next, bytes, err = s.file.tree.FinishScrub(s.step)
 	if tree.IsUnreadable(err) {
-		_ = s.file.noteDamage(fmt.Errorf("%s: %w", s.opts.Path, err)) // reported by Damage
+		_ = s.file.noteDamage(fmt.Errorf("%s: %w", s.store.opts.Path, err)) // reported by Damage
 		return nil, bytes, nil
 	}
 	return next, bytes, err

@@ -130,6 +130,7 @@ type export struct {
 	manifest    manifest
 	failedReads *atomic.Uint64 // counter of failed reads, shared with the Store
 	ahead       entryBatch
+	closed      bool
 }
 
 // maxBatchChunks is the maximum number of chunks that an export loads together. The values of
@@ -191,12 +192,16 @@ func (e *export) Manifest() []byte { return e.manifest.encode() }
 
 // Close implements core.Export.
 func (e *export) Close() {
+	// A second call would release the reference of another reader, whose pages could then be reused.
+	assert(!e.closed, "an export is closed only once")
+	e.closed = true
 	e.root.Release()
 	e.file.views.Add(-1)
 }
 
 // Read implements core.Export.
 func (e *export) Read(after []byte, begin bool, limit int) (chunk, last []byte, done bool, err error) {
+	assert(!e.closed, "an export is read only while it is open")
 	from := string(after)
 	if !begin {
 		from += "\x00" // the immediate successor of the last key sent

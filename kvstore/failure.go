@@ -10,6 +10,15 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
+// assert panics unless the given rule holds. A rule concerns only the program's own logic, so no input
+// may be able to break it. In particular, a rule that Apply checks must not depend on the entry or on the
+// stored data, because all nodes would stop together.
+func assert(holds bool, rule string) {
+	if !holds {
+		panic("kvstore: invariant violated: " + rule)
+	}
+}
+
 // catchPanic calls execute, which executes instance i, and converts a panic into a *core.BugError.
 // The node still stops, but it logs the instance and, if it is the master, hands over first.
 func catchPanic(i core.Instance, execute func()) (bug error) {

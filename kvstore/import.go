@@ -45,6 +45,7 @@ func (s *Store) Import(manifest []byte) (core.Import, error) {
 		return nil, err
 	}
 	b.Pack()
+	s.owner.replacing = true
 	return &snapshotImport{manifest: m, builder: b, target: to}, nil
 }
 
@@ -109,6 +110,7 @@ func (i *snapshotImport) Finish() error {
 // Abort implements core.Import. If the partial file cannot be removed, the next Open removes it.
 func (i *snapshotImport) Abort() {
 	if !i.finished {
+		i.target.abandon()
 		_ = i.builder.Abort()
 	}
 }
@@ -117,9 +119,9 @@ func (i *snapshotImport) isFinished() bool { return i.finished }
 
 // Adopt implements core.Replacer. Existing views continue to read the old file.
 func (s *Store) Adopt(i core.Incoming) error {
-	if !i.(interface{ isFinished() bool }).isFinished() {
-		panic("kvstore: Adopt called with an unfinished snapshot import")
-	}
+	assert(i.(interface{ isFinished() bool }).isFinished(), "only a finished replacement is adopted")
+	assert(s.owner.replacing, "a replacement is adopted at most once")
+	s.owner.replacing = false
 	t, err := tree.Open(s.opts.Disk, s.opts.Path, s.opts.tree())
 	if err != nil {
 		return err

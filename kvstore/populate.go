@@ -26,9 +26,7 @@ const (
 // the checks of mvcc.Restore, so save need not be trusted. After an error, the caller must discard the
 // store.
 func (s *Store) Populate(at core.WallTime, policy *auth.Policy, save func(mvcc.Saver) error) error {
-	if s.applied != 0 {
-		panic("kvstore: Populate called on a store that is not new")
-	}
+	assert(s.applied == 0, "only a new store is populated")
 	s.applied = 1
 	s.log.Clock.Time = at
 	s.mvcc = newMVCCSpace(s)

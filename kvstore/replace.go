@@ -83,19 +83,29 @@ func rename(d disk.Disk, from, to string) error {
 
 // target is the store file that a new file will replace.
 type target struct {
-	disk disk.Disk
-	path string
-	keep bool // true if the file at path must be kept under another name
+	disk  disk.Disk
+	path  string
+	keep  bool   // true if the file at path must be kept under another name
+	owner *owner // state of the Store that uses the file at path
 }
 
 // newTarget describes the replacement of the store file. It creates the store's directory if that
 // was removed.
 func (s *Store) newTarget() (target, error) {
-	t := target{disk: s.opts.Disk, path: s.opts.Path, keep: s.Damage() != nil || s.Detached()}
+	// Two replacements could otherwise write to the same temporary file.
+	assert(!s.owner.replacing, "at most one replacement of the store file is built at a time")
+	t := target{disk: s.opts.Disk, path: s.opts.Path, keep: s.Damage() != nil || s.Detached(), owner: &s.owner}
 	if !t.keep {
 		return t, nil
 	}
 	return t, t.disk.MkdirAll(path.Dir(t.path))
+}
+
+// abandon allows another replacement to begin. It does nothing for the zero target.
+func (t target) abandon() {
+	if t.owner != nil {
+		t.owner.replacing = false
+	}
 }
 
 // builtAt returns the path that the new file gets once it is complete.
@@ -193,6 +203,7 @@ func (s *Store) Replay() (core.Replacement, error) {
 		return nil, errMemory
 	}
 	to, err := s.newTarget()
+	s.owner.replacing = err == nil
 	r := &logReplay{opts: s.opts, owner: s.owner.incarnation, target: to}
 	r.opts.Path += replaySuffix
 	r.opts.ChangeFeedBytes = tree.PageSize // the private Store has no watchers
@@ -231,6 +242,8 @@ func (r *logReplay) Finish() error {
 			return fmt.Errorf("%w: %w", core.ErrSnapshot, err)
 		}
 	}
+	// Freeze also returns false after a failed Extend, whose file must not be installed.
+	assert(r.store.owner.file.tree.OlderApplied() == r.store.applied, "both checkpoints of a finished replay hold its final state")
 	if err := r.store.Close(); err != nil {
 		return fmt.Errorf("%w: %w", core.ErrSnapshot, err)
 	}
@@ -248,6 +261,9 @@ func (r *logReplay) isFinished() bool { return r.finished }
 
 // Abort implements core.Incoming. If the file cannot be removed, the next Open removes it.
 func (r *logReplay) Abort() {
+	if !r.finished {
+		r.target.abandon()
+	}
 	if r.store != nil && !r.finished {
 		_ = r.store.Close()
 		_ = r.opts.Disk.Remove(r.opts.Path)

@@ -123,6 +123,24 @@ func adopt(t *testing.T, from, to *Store) {
 	require.NoError(t, to.Adopt(in))
 }
 
+func TestReplacement_OnlyOneIsBuiltAtATime(t *testing.T) {
+	s := onDisk(simdisk.NewMem(0), Options{})
+	for _, begin := range []func() (core.Replacement, error){s.Replay, s.Copy, s.Replay} {
+		replacement, err := begin()
+		require.NoError(t, err)
+		require.Panics(t, func() { _, _ = s.Replay() })
+		replacement.Abort()
+	}
+	require.NoError(t, s.Reset("x"))
+}
+
+func TestExport_IsNotUsedAfterClose(t *testing.T) {
+	export := onDisk(simdisk.NewMem(0), Options{}).Export()
+	export.Close()
+	require.Panics(t, export.Close)
+	require.Panics(t, func() { _, _, _, _ = export.Read(nil, true, 1000) })
+}
+
 // TestImport_RefusesInvalidSnapshots corrupts bytes and omits chunks.
 func TestImport_RefusesInvalidSnapshots(t *testing.T) {
 	from, _ := source(t, rand.New(rand.NewPCG(2, 4)))

@@ -160,6 +160,8 @@ type owner struct {
 	// mayRebind is set when Keep succeeds. It allows Bind to associate the store with a different
 	// log directory.
 	mayRebind bool
+	// replacing is true from a successful Import, Copy or Replay until its result is adopted or aborted.
+	replacing bool
 	// unverifiedCopy is the value of tree.Meta.UnverifiedCopy for the next checkpoint.
 	unverifiedCopy bool
 	// unopened is the damage that prevented Open from loading the store file. The file stays in place
@@ -236,6 +238,7 @@ func (s *Store) load(t *tree.Tree) error {
 	s.policy.Store(policy)
 	s.loads.Store(&loads)
 	o := &s.owner
+	assert(o.file == nil && o.running == nil, "a store file is loaded only after the previous one was retired")
 	o.file = &file{tree: t}
 	o.incarnation = m.incarnation
 	o.unopened = nil
@@ -267,6 +270,8 @@ func (s *Store) load(t *tree.Tree) error {
 
 // create creates and loads an empty store file.
 func (s *Store) create() error {
+	// A replacement that was begun earlier could bring back the state that Reset or Discard has removed.
+	assert(!s.owner.replacing, "a replacement is aborted before the store is emptied")
 	m := meta{incarnation: s.owner.incarnation}
 	t, err := tree.Create(s.opts.Disk, s.opts.Path, tree.Meta{State: m.encode()}, s.opts.tree())
 	if err != nil {
@@ -279,9 +284,7 @@ func (s *Store) create() error {
 // closed later, once no view references it.
 func (s *Store) retire() {
 	o := &s.owner
-	if o.sliceRunning {
-		panic("kvstore: store file replaced while a slice is running")
-	}
+	assert(!o.sliceRunning, "the store file is not replaced while a slice is running")
 	if o.file == nil {
 		return
 	}
@@ -289,6 +292,7 @@ func (s *Store) retire() {
 		o.file.tree.Abandon(o.running.tree)
 		o.running = nil
 	}
+	assert(s.base.p.Load().file == o.file, "the base refers to the current store file")
 	s.base.p.Load().root.Release()
 	o.retired = append(o.retired, o.file)
 	o.file = nil
