@@ -96,7 +96,8 @@ func (n *Node) logKeeperAt(seat Seat) Incarnation {
 	v := n.voter(seat)
 	// A voter that has its own disk again must receive holds at once, although its other disk reported recently.
 	returned := v != nil && !v.Incarnation.IsZero() && p.incarnation == v.Incarnation
-	if !returned && !a.disk.IsZero() && n.now <= a.seenAt.Add(n.cfg.diskTimeout()) && n.differsFromVoter(seat, a) {
+	reported := !a.disk.IsZero() && n.now <= a.seenAt.Add(n.cfg.diskTimeout())
+	if !returned && reported && n.differsFromVoter(seat, a) {
 		return a.disk
 	}
 	if v != nil {

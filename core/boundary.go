@@ -41,6 +41,10 @@ func (n *Node) Membership() Membership { return n.members.Membership }
 // changingVoters reports whether a change of voters has been chosen but is not yet in force.
 func (n *Node) changingVoters() bool { return n.locality.setting.Members.Change.From != 0 }
 
+// changingMembers reports whether this master has a membership entry in flight, or a change of voters is
+// not yet in force.
+func (n *Node) changingMembers() bool { return n.changingVoters() || n.kindInFlight(KindMembers) }
+
 // boundary returns the instance at which the pending change of voters takes effect, or the maximum
 // Instance if no change is pending.
 func (n *Node) boundary() Instance {
@@ -164,7 +168,7 @@ func (n *Node) nextLeader() Seat {
 	for _, v := range n.locality.setting.Members.Voters {
 		switch seat := n.SeatOf(v.Name); {
 		case seat == n.cfg.Self || seat == NoSeat || !n.mayLead(v):
-		case n.whyNotSuccessor(seat) != "" || h.active && h.target != NoSeat && h.target != seat:
+		case n.whyNotSuccessor(seat) != "" || h.active && !h.allows(seat):
 			if fallback == n.cfg.Self || v.ID == n.locality.setting.Members.LastID {
 				fallback = seat
 			}

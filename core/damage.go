@@ -291,7 +291,8 @@ func (n *Node) onLoss(m *Loss) {
 	others := n.identity.voters &^ SeatSet(0).With(n.cfg.Self)
 	indispensable := n.votes() && m.Instance >= n.members.Epoch && !n.electionQuorum().Met(others)
 	own := n.acceptor.entry(m.Instance)
-	if own == nil || own.lost() || own.ballot.Less(m.Ballot) && !indispensable {
+	intact := own != nil && !own.lost()
+	if !intact || own.ballot.Less(m.Ballot) && !indispensable {
 		n.noteUndecided(m.Instance, 0)
 		return
 	}

@@ -160,7 +160,8 @@ func (n *Node) maySend(env *Envelope) bool {
 
 // wasAsked reports whether this node has sent a Fetch to the sender and is still missing entries.
 func (n *Node) wasAsked(env *Envelope) bool {
-	return !env.FromInc.IsZero() && n.learner.peers[env.From].fetchedFrom == env.FromInc && (n.learner.commit < n.learner.fetchThrough || n.acceptor.damage.any())
+	asked := !env.FromInc.IsZero() && n.learner.peers[env.From].fetchedFrom == env.FromInc
+	return asked && (n.learner.commit < n.learner.fetchThrough || n.acceptor.damage.any())
 }
 
 // senderID returns the sender's member ID if the sender is a current voter or was removed by the

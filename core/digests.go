@@ -506,8 +506,8 @@ func (n *Node) tickUnverified() {
 
 // unverifiedWake returns the time at which tickUnverified has work to do, or Never.
 func (n *Node) unverifiedWake() Time {
-	if n.digests.verdict != VerdictUnverified || n.learner.commit < n.proposer.barrier ||
-		len(n.proposer.inFlight) > 0 || n.changingVoters() {
+	allChosen := n.learner.commit >= n.proposer.barrier && len(n.proposer.inFlight) == 0
+	if n.digests.verdict != VerdictUnverified || !allChosen || n.changingVoters() {
 		return Never
 	}
 	return n.digests.freezeAt

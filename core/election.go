@@ -164,7 +164,10 @@ func (n *Node) tickFollower() {
 // voters, or is temporarily unable to vote. The result is false until the cluster is fully
 // bootstrapped.
 func (n *Node) votesWithoutCampaigning() bool {
-	return n.identity.member != 0 && n.identity.allAdopted() && (!n.votes() || n.learner.commit+1 < n.members.Epoch || !n.electable().Has(n.cfg.Self))
+	if n.identity.member == 0 || !n.identity.allAdopted() {
+		return false
+	}
+	return !n.votes() || n.learner.commit+1 < n.members.Epoch || !n.electable().Has(n.cfg.Self)
 }
 
 // startPreVote begins a campaign by asking the other voters whether they would promise this node's

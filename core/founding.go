@@ -23,10 +23,10 @@ func (ServeAlone) isInput() {}
 // AwaitedVoters returns the intended voters that have not joined this node's new cluster, and how many of
 // them must join before this node may campaign. needed is 0 if the node does not wait for any.
 func (n *Node) AwaitedVoters() (absent []string, needed int) {
-	g := n.identity.genesis
-	if g == nil || n.identity.member == 0 || n.hasHadMaster() || n.election.alone || n.Obsolete() {
+	if n.identity.member == 0 || n.Obsolete() || n.foundingWaitEnded() {
 		return nil, 0
 	}
+	g := n.identity.genesis
 	joined := n.returningVoters()
 	absent = slices.DeleteFunc(slices.Clone(g.Returning), func(name string) bool { return slices.Contains(joined, name) })
 	return absent, max(0, int(g.Awaited)-len(joined))
@@ -37,9 +37,17 @@ func (n *Node) awaitsVoters() bool {
 	return needed > 0
 }
 
+// foundingWaitEnded reports whether this voter may campaign regardless of how many voters have joined.
+func (n *Node) foundingWaitEnded() bool { return n.hasHadMaster() || n.election.alone }
+
 // hasHadMaster reports whether this node's log shows that its cluster has elected a master. An accepted entry
 // is enough, because the commit index may not have reached the disk before a crash.
 func (n *Node) hasHadMaster() bool { return n.acceptor.last() > n.identity.genesis.Start }
+
+// hasAncestors reports whether this node belongs to a cluster that has replaced another one.
+func (n *Node) hasAncestors() bool {
+	return n.identity.genesis != nil && len(n.identity.genesis.Ancestors) > 0
+}
 
 // isSibling reports whether g belongs to another cluster that shares an ancestor with this one.
 func (n *Node) isSibling(g *Genesis) bool {
@@ -72,7 +80,7 @@ func (n *Node) meetSibling(env *Envelope, m *Identity) {
 // contactFormerMembers probes the learners of a recovered cluster that have not reported recently.
 // Their machines may still run as members of the old cluster, without knowing this node's address.
 func (n *Node) contactFormerMembers() {
-	if len(n.identity.genesis.Ancestors) == 0 {
+	if !n.hasAncestors() {
 		return
 	}
 	for _, l := range n.members.Learners {
@@ -86,8 +94,8 @@ func (n *Node) contactFormerMembers() {
 // to a probe. That node asks only the voters in its configuration file, which may all be gone.
 func (n *Node) inviteFormerMember(env *Envelope) {
 	m, ok := env.Msg.(*Identity)
-	g := n.identity.genesis
-	if !ok || m.Genesis != nil || g == nil || len(g.Ancestors) == 0 || n.Obsolete() {
+	empty := ok && m.Genesis == nil
+	if !empty || !n.hasAncestors() || n.Obsolete() {
 		return
 	}
 	if findMember(n.members.Learners, n.NameOf(env.From)) != nil {

@@ -37,6 +37,9 @@ type handOver struct {
 	notBefore Time
 }
 
+// allows reports whether the request for the transfer accepts the given node as the successor.
+func (h *handOver) allows(seat Seat) bool { return h.target == NoSeat || h.target == seat }
+
 // progress is the master's view of another voter.
 type progress struct {
 	grantedAt Time     // send time of the latest heartbeat that the voter granted, or 0
@@ -178,7 +181,7 @@ func (n *Node) successor() Seat {
 	}
 	best := NoSeat
 	for _, seat := range n.identity.otherVoters {
-		if n.proposer.handOver.target != NoSeat && seat != n.proposer.handOver.target || n.whyNotSuccessor(seat) != "" {
+		if !n.proposer.handOver.allows(seat) || n.whyNotSuccessor(seat) != "" {
 			continue
 		}
 		if n.proposer.progress[seat].match < n.learner.commit {

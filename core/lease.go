@@ -183,6 +183,11 @@ func (n *Node) grantIsDurable(b Ballot, period time.Duration) bool {
 	return n.log.durable.promised == b && n.log.durable.longestPeriod >= period
 }
 
+// grantsPromisedBallot reports whether this node has an unexpired grant in the ballot that it has promised.
+func (n *Node) grantsPromisedBallot() bool {
+	return n.lease.grant == n.acceptor.promised && n.now < n.lease.grantEnd
+}
+
 // onHeartbeat handles a lease request on an acceptor (spec: LeaseGrant). The response waits for an
 // fsync only if the promised ballot or the lease period is not yet durable.
 func (n *Node) onHeartbeat(from Seat, m *Heartbeat) {
@@ -220,8 +225,9 @@ func (n *Node) onHeartbeat(from Seat, m *Heartbeat) {
 // has not expired (spec: LeaseGrant). All other cases are left to the Heartbeat that accompanies
 // the Renew.
 func (n *Node) onRenew(from Seat, m *Renew) {
-	granted := n.lease.grant == m.B && n.acceptor.promised == m.B && n.now < n.lease.grantEnd && n.lease.released.Less(m.B)
-	if !granted || m.Period != n.lease.masterPeriod || !n.votes() || !n.grantIsDurable(m.B, m.Period) {
+	granted := m.B == n.acceptor.promised && n.grantsPromisedBallot() && n.lease.released.Less(m.B)
+	recorded := m.Period == n.lease.masterPeriod && n.grantIsDurable(m.B, m.Period)
+	if !granted || !recorded || !n.votes() {
 		return
 	}
 	n.grantTo(m.B, m.Period)
@@ -299,7 +305,7 @@ func (n *Node) extendLease() {
 // Holding a lease is not sufficient. Until the barrier is applied, the state machine may lack
 // updates that an earlier master has acknowledged, so a read could return stale data.
 func (n *Node) LeaseEnd() Time {
-	if n.proposer.role != RoleMaster || n.learner.commit < n.proposer.barrier || n.learner.applied < n.proposer.barrier || !n.trusted() {
+	if n.proposer.role != RoleMaster || n.learner.applied < n.proposer.barrier || !n.trusted() {
 		return 0
 	}
 	return n.lease.end

@@ -118,7 +118,8 @@ func (br Branch) through() Instance { return max(br.Commit, br.Lineage.last()) }
 
 // forKind returns the part of br that a message of the given kind carries.
 func (br Branch) forKind(kind MessageKind) Branch {
-	if kind == KindAccept || kind == KindAccepted || kind == KindForwardReply || kind.Lane() != LaneConsensus {
+	perUpdate := kind == KindAccept || kind == KindAccepted || kind == KindForwardReply
+	if perUpdate || kind.Lane() != LaneConsensus {
 		br.Lineage = br.Lineage.newest(briefLineage)
 	}
 	return br

@@ -216,7 +216,7 @@ func (n *Node) waiveRefused(in Waive) Outcome {
 		return refused("no voter is in datacentre %q (known datacentres: %s)", in.Datacentre, strings.Join(n.members.Datacentres(), " "))
 	case n.proposer.role != RoleMaster:
 		return notMaster
-	case n.pastUpdates() || !in.Waived && (n.changingVoters() || n.kindInFlight(KindMembers)):
+	case n.pastUpdates() || !in.Waived && n.changingMembers():
 		// The last instances before a change of voters need only a simple majority. An entry that
 		// makes a datacentre required again could therefore be chosen without a vote from that
 		// datacentre.

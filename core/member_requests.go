@@ -61,7 +61,8 @@ func (o MemberRequest) wellFormed() bool {
 	if o.Call != 0 {
 		return len(o.Node.Address) <= MaxAddressBytes
 	}
-	return o.Node.wellFormed() && o.Op >= MemberOpAdd && o.Op <= MemberOpRemove && len(o.Old) <= MaxNameBytes
+	worksByName := o.Op >= MemberOpAdd && o.Op <= MemberOpRemove
+	return worksByName && o.Node.wellFormed() && len(o.Old) <= MaxNameBytes
 }
 
 // poll marks the start of the heartbeat round that checks which voters are alive before a
@@ -108,7 +109,7 @@ func (n *Node) advanceMemberRequest(o MemberRequest) Outcome {
 		return Obstacle{Kind: ObstacleDatacentreDown, Datacentre: awaited[0]}.outcome(ReasonPending)
 	case len(awaited) > 0:
 		return refusedBy(Obstacle{Kind: ObstacleDatacentreDown, Datacentre: awaited[0]})
-	case n.changingVoters() || n.kindInFlight(KindMembers):
+	case n.changingMembers():
 		return pending("a membership change is being committed")
 	case n.now >= n.LeaseEnd():
 		return pending("the master is not serving requests yet")
@@ -313,7 +314,8 @@ func (n *Node) whyUnviable(c Change, up SeatSet) *Obstacle {
 // voter's own configuration file may prevent it from becoming master.
 func (n *Node) whyUnviableNow(c Change, up SeatSet) *Obstacle {
 	ready := func(seat Seat) bool { return up.Has(seat) && n.proposer.progress[seat].ready }
-	led := c.Removed != n.NameOf(n.cfg.Self) || c.Added.Name != "" && n.mayLead(c.Added) || slices.ContainsFunc(n.identity.otherVoters, ready)
+	addsCandidate := c.Added.Name != "" && n.mayLead(c.Added)
+	led := c.Removed != n.NameOf(n.cfg.Self) || addsCandidate || slices.ContainsFunc(n.identity.otherVoters, ready)
 	if reason := n.whyUnviable(c, up); reason != nil || led {
 		return reason
 	}
@@ -393,7 +395,8 @@ func (n *Node) configsAgree(seats SeatSet) bool {
 	own := n.voterHash()
 	for seat := range Seat(len(n.cfg.Seats)) {
 		if f := n.learner.peers[seat].config; seats.Has(seat) && seat != n.cfg.Self {
-			agree = agree && f.voters == own && f.seenAt != 0 && n.now <= f.seenAt.Add(n.cfg.LeasePeriod/2)
+			recent := f.seenAt != 0 && n.now <= f.seenAt.Add(n.cfg.LeasePeriod/2)
+			agree = agree && recent && f.voters == own
 			n.send(seat, &Probe{ProcessID: n.cfg.ProcessID})
 		}
 	}

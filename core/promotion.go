@@ -56,8 +56,14 @@ func (n *Node) mustReport() bool {
 	if n.identity.genesis == nil || n.cfg.CatchUpOnly {
 		return false
 	}
+	return n.identity.member == 0 || n.forgotten() || n.addressChanged()
+}
+
+// addressChanged reports whether the configuration file gives this node, which must be a voter, an address
+// other than the one that a membership entry has recorded.
+func (n *Node) addressChanged() bool {
 	address := n.cfg.Seats[n.cfg.Self].Address
-	return n.identity.member == 0 || n.forgotten() || n.members.Instance != 0 && address != "" && address != n.voter(n.cfg.Self).Address
+	return n.members.Instance != 0 && address != "" && address != n.voter(n.cfg.Self).Address
 }
 
 // tickReport sends a periodic Report to every node that might be the master. This includes the

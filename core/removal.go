@@ -87,8 +87,8 @@ func (n *Node) mayNeedRemoved(env *Envelope) bool {
 func (n *Node) releasesPromisedBallot(env *Envelope) bool {
 	b, _ := ballotOf(env.Msg)
 	transfers := env.Msg.Kind() == KindRelease || env.Msg.Kind() == KindTimeoutNow
-	owned := !b.IsZero() && b.Member == n.senderID(env)
-	return transfers && owned && b == n.acceptor.promised && env.Epoch <= n.members.Epoch
+	followed := !b.IsZero() && b == n.acceptor.promised && b.Member == n.senderID(env)
+	return transfers && followed && env.Epoch <= n.members.Epoch
 }
 
 // refuseRemoved counts a message from a removed node and responds to it. If this node may be outdated, it
@@ -110,7 +110,7 @@ func (n *Node) sendRemoval(env *Envelope) {
 	}
 	p.removalDueAt = n.now.Add(n.cfg.LeasePeriod)
 	n.sendToDisk(env.From, env.FromInc, &Removal{Commit: n.learner.commit})
-	if g := n.identity.genesis; g != nil && len(g.Ancestors) > 0 && !env.Cluster.IsZero() && env.Cluster != g.Cluster {
+	if n.hasAncestors() && !env.Cluster.IsZero() && env.Cluster != n.Cluster() {
 		n.sendGenesis(env) // the sender may have been recovered too, and must then stop (see meetSibling)
 	}
 }

@@ -126,7 +126,8 @@ func (s Setting) withMembers(i, base Instance, m Membership) Setting {
 		return s
 	}
 	s = s.advancedTo(i)
-	if old := s.Members; base == old.Instance && old.Change.From == 0 && m.Epoch == old.Epoch && m.Instance == i {
+	derived := base == s.Members.Instance && m.Epoch == s.Members.Epoch
+	if derived && s.Members.Change.From == 0 && m.Instance == i {
 		s.Members = m
 	}
 	return s

@@ -47,8 +47,9 @@ func (n *Node) SnapshotFollower(peer Seat) string {
 	responsive := n.responsiveVoters(n.now.Add(-n.cfg.LeasePeriod/2), n.learner.commit)
 	var all, near []Seat
 	for _, seat := range n.identity.otherVoters {
-		healthy := n.proposer.progress[seat].ready || !n.cfg.allowsMaster(seat) // the latter never reports that it is ready
-		if seat == peer || !responsive.Has(seat) || !healthy || n.Witness(seat) {
+		// A node that is not allowed to become master never reports that it is ready.
+		healthy := responsive.Has(seat) && (n.proposer.progress[seat].ready || !n.cfg.allowsMaster(seat))
+		if seat == peer || !healthy || n.Witness(seat) {
 			continue
 		}
 		all = append(all, seat)

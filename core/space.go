@@ -168,7 +168,8 @@ func (n *Node) HistoryLimit() uint64 {
 	limit := n.space.HistoryLimit
 	for _, seat := range n.identity.otherVoters {
 		p := &n.learner.peers[seat].space
-		if n.now < p.limitUntil && p.historyLimit != 0 && (limit == 0 || p.historyLimit < limit) {
+		short := n.now < p.limitUntil && p.historyLimit != 0
+		if short && (limit == 0 || p.historyLimit < limit) {
 			limit = p.historyLimit
 		}
 	}

@@ -67,7 +67,7 @@ func (n *Node) Master() Seat {
 			return n.cfg.Self
 		}
 		return NoSeat
-	case n.now < n.lease.grantEnd && n.proposer.master != NoSeat && n.lease.grant == n.acceptor.promised:
+	case n.grantsPromisedBallot() && n.proposer.master != NoSeat:
 		return n.proposer.master
 	case n.now < n.lease.seenMasterUntil && (!n.votes() || n.lease.grant.IsZero()):
 		return n.lease.seenMaster

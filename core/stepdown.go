@@ -216,7 +216,8 @@ const (
 // indicates that the previous lease grant had expired, which restarts the measurement.
 func (n *Node) lags(commit Instance, afterSilence bool) bool {
 	l := &n.learner.lag
-	if afterSilence || l.since == 0 || commit <= n.learner.commit || l.commit != n.learner.commit {
+	stuck := commit > n.learner.commit && l.commit == n.learner.commit
+	if afterSilence || l.since == 0 || !stuck {
 		*l = lag{n.learner.commit, n.now}
 	}
 	return n.Lags() && (n.eligibleToLead() || n.Witness(n.cfg.Self))
