@@ -83,6 +83,10 @@ func (a *acceptor) check(commit Instance) {
 	if a.commit != commit {
 		assertf("acceptor's commit index %d differs from learner's commit index %d", a.commit, commit)
 	}
+	d := &a.damage
+	assert(!d.voting || a.commit >= d.chosen, "a damaged voter votes only after it has regained its commit index")
+	assert(!d.voting || a.last() >= d.lastAccepted,
+		"a damaged voter that votes has an entry for every instance that it had accepted")
 }
 
 // fits reports whether the total size of the undecided values would stay within limit if instance i
@@ -117,6 +121,8 @@ func (n *Node) accept(i Instance, b Ballot, v Value) {
 	if n.acceptor.promised.Less(b) {
 		assertf("accepting in ballot %v, which is above the promised ballot %v", b, n.acceptor.promised)
 	}
+	assert(!b.Less(n.acceptor.promised), "no value is accepted in a ballot below the promise")
+	assert(!n.acceptor.damage.silent(), "a voter in the first stage of a repair accepts no value")
 	e := acceptedEntry{ballot: b, value: v, position: n.log.lastPosition + 1}
 	switch old := n.acceptor.entry(i); {
 	case old != nil && b.Less(old.ballot):

@@ -192,6 +192,7 @@ func (n *Node) nextLeader() Seat {
 // resend any Prepare that this node dropped before the switch. No Report is sent if the voters are
 // known to have changed again.
 func (n *Node) enterEpoch() {
+	assert(n.proposer.role < RolePreCandidate, "every ballot belongs to a single epoch")
 	old := n.members.Membership
 	oldSeats := n.identity.voters
 	oldID := n.identity.member

@@ -113,6 +113,7 @@ func (n *Node) keepSum(i Instance, v Value) {
 	if len(n.branch.sums) == 0 {
 		n.branch.sums = make([]instanceSum, keptSums)
 	}
+	assert(n.branch.sums[i%keptSums].instance <= i, "a checksum never replaces that of a later instance")
 	n.branch.sums[i%keptSums] = instanceSum{i, v.Sum()}
 }
 

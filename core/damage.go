@@ -120,6 +120,7 @@ func (n *Node) lostEntries(from Instance) (lost []Unknown) {
 	if !d.any() {
 		return nil
 	}
+	assert(d.voting, "a damaged voter promises only once it has an entry for every lost instance")
 	for i := from; i <= a.last(); i++ {
 		if e := a.entry(i); e != nil && e.lost() {
 			lost = append(lost, Unknown{Instance: i, Ballot: d.bound(i)})

@@ -99,6 +99,12 @@ type digestTable struct {
 	freezes  int // number of checkpoints proposed to resolve the mismatch
 }
 
+func (t *digestTable) check() {
+	disputed := t.disputed != [digestKinds]Instance{}
+	assert(t.verdict == VerdictDiverged || disputed == (t.verdict == VerdictUnverified),
+		"a node is unverified exactly while a digest is in dispute")
+}
+
 // keptDigest is a local digest together with the checksums that peers have reported for the same
 // instance.
 type keptDigest struct {
@@ -317,6 +323,7 @@ func (m *keptDigest) record(seat Seat, sum [16]byte, self Seat) bool {
 // from the local one. Unverified copies do not count.
 func (m *keptDigest) majorityDiffers(data Quorum) bool {
 	for _, d := range m.differ {
+		assert(!m.agree.Has(d.seat), "no voter counts both for and against a digest")
 		var same SeatSet
 		for _, e := range m.differ {
 			if e.sum == d.sum {
@@ -339,6 +346,7 @@ func (m *keptDigest) majorityDiffers(data Quorum) bool {
 // voter that has disagreed. Otherwise a diverged master would serve again whenever the copy of its store
 // reported a new digest before the correct node did.
 func (n *Node) updateVerdict(m *keptDigest) {
+	assert((m.agree & m.originals).Has(n.cfg.Self), "a node always agrees with its own digest")
 	k := m.Kind.index()
 	data := Majority(n.identity.voters)
 	switch {
@@ -401,6 +409,7 @@ func (n *Node) setDiverged() {
 // forgetDigests discards the digests and the verdict when the state machine is replaced. It keeps copiedAt
 // until the new store is installed, because a repair may build that store from the unverified copy.
 func (n *Node) forgetDigests() {
+	assert(n.proposer.role < RolePreCandidate, "a node withdraws before its state machine is replaced")
 	n.digests = digestTable{compared: n.digests.compared, reason: n.digests.reason, copiedAt: n.digests.copiedAt}
 }
 

@@ -173,6 +173,7 @@ func (n *Node) votesWithoutCampaigning() bool {
 // startPreVote begins a campaign by asking the other voters whether they would promise this node's
 // next ballot.
 func (n *Node) startPreVote() {
+	assert(n.proposer.role == RoleFollower, "only a follower starts a pre-vote")
 	n.election.clear()
 	n.proposer.role = RolePreCandidate
 	n.election.from = n.learner.commit + 1
@@ -215,6 +216,7 @@ func (n *Node) campaignNow() {
 // reuse the ballot after restarting, and propose two different values for one instance in the same
 // ballot.
 func (n *Node) startCandidacy() {
+	assert(n.proposer.role < RoleCandidate, "a node leaves its ballot before it starts another")
 	if n.refusal(n.election.preVoteBallot) != 0 || n.election.preVoteBallot == n.acceptor.promised {
 		n.abandonCampaign(n.jitter())
 		return
@@ -314,6 +316,8 @@ func consecutive(entries []Entry, from Instance) bool {
 }
 
 func (n *Node) addPromise(seat Seat, entries []Entry, lost []Unknown) {
+	assert(seat != n.cfg.Self || n.log.durable.promised == n.proposer.ballot,
+		"a candidate's own promise counts only once it is durable")
 	repeated := slices.ContainsFunc(n.election.promises, func(p receivedPromise) bool { return p.seat == seat })
 	if n.proposer.role != RoleCandidate || repeated {
 		return
@@ -380,6 +384,7 @@ func (n *Node) onNack(from Seat, m *Nack) {
 
 // abandonCampaign ends the current campaign and waits at least d before starting the next one.
 func (n *Node) abandonCampaign(d time.Duration) {
+	assert(n.proposer.role != RoleMaster, "a master leaves its ballot only by a path that settles its requests")
 	n.leaveBallot()
 	n.campaignAfter(n.now, d)
 }

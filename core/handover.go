@@ -130,6 +130,7 @@ func (n *Node) HandOverTimeout() time.Duration {
 }
 
 func (n *Node) beginHandOver(to Seat, id RequestID) {
+	assert(!n.proposer.handOver.active, "only one leadership transfer is in progress at a time")
 	n.proposer.handOver = handOver{active: true, target: to, requestID: id, deadline: n.now.Add(n.HandOverTimeout()), heartbeatAt: n.now}
 }
 
@@ -197,6 +198,7 @@ func (n *Node) successor() Seat {
 // resign steps down in favour of the given node. The caller must then call sendRelease to notify
 // the other voters.
 func (n *Node) resign(to Seat) {
+	assert(to != n.cfg.Self && to != NoSeat, "a master resigns only in favour of another node")
 	b := n.proposer.ballot
 	commit := n.learner.commit
 	h := n.proposer.handOver
@@ -228,6 +230,7 @@ type releaseNotice struct {
 }
 
 func (n *Node) sendRelease() {
+	assert(n.proposer.role != RoleMaster, "a ballot is released only after its master has stepped down")
 	n.broadcast(&Release{B: n.release.ballot})
 	n.send(n.release.successor, &TimeoutNow{B: n.release.ballot, Commit: n.release.commit})
 	n.release.resendAt = n.now.Add(n.cfg.LeasePeriod / 20)

@@ -53,6 +53,11 @@ func (id *identity) allAdopted() bool {
 	return id.genesis != nil && id.adopted.Covers(id.genesis.VoterSeats())
 }
 
+func (id *identity) check() {
+	assert(id.pending == nil || id.pendingPosition != 0, "a pending genesis waits for an append")
+	assert(id.electionQuorum.voters == id.voters, "the election quorum consists of the current voters")
+}
+
 func (n *Node) restoreIdentity(r Restored) error {
 	n.identity = identity{adopted: r.Adopted, joins: r.Genesis == nil && (r.Joins || r.Commit > 0), blankIncarnations: make([]Incarnation, len(n.cfg.Seats)), probeAt: n.now}
 	n.identity.forbidden = n.cfg.ExplicitBootstrap
@@ -108,6 +113,7 @@ func (n *Node) checkGenesis(g *Genesis) error {
 
 // enterCluster makes this node part of the cluster that g describes. g must already be durable.
 func (n *Node) enterCluster(g *Genesis) {
+	assert(n.identity.genesis == nil, "a node never changes its cluster")
 	n.identity.genesis = g
 	n.seatMembers()
 }
@@ -341,6 +347,7 @@ func (n *Node) adopt(g *Genesis, adopted SeatSet) {
 }
 
 func (n *Node) keepGenesis(g *Genesis, adopted SeatSet) {
+	assert(n.identity.genesis == nil && n.identity.pending == nil, "a disk stores only one genesis")
 	n.identity.pending = g
 	n.identity.pendingAdopted = adopted
 	n.identity.pendingPosition = n.log.lastPosition + 1

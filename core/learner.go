@@ -71,6 +71,7 @@ func (n *Node) adaptFetchTimeout() {
 // commitThrough advances the commit index to i and processes the control entries that it passes.
 // The accepted entries up to i must contain the chosen values.
 func (n *Node) commitThrough(i Instance) {
+	assert(i <= n.acceptor.last(), "the log holds every entry that is committed in place")
 	for k := n.learner.commit + 1; k <= i; k++ {
 		if e := n.acceptor.entry(k); e != nil {
 			n.noteChosen(k, e.value)
@@ -81,6 +82,7 @@ func (n *Node) commitThrough(i Instance) {
 
 // setCommit advances the commit index to i without processing the entries that it passes.
 func (n *Node) setCommit(i Instance) {
+	assert(i >= n.learner.commit, "the commit index never decreases")
 	n.learner.commit = i
 	n.election.failedElections = 0
 	n.extendCatchUp()
@@ -276,6 +278,7 @@ func (n *Node) nextSource() Seat {
 // peer. The range stops at the last instance that is known to be chosen. In a corrupt log, that can
 // be above the commit index, and the read ends before any lost entry.
 func (n *Node) onFetch(env *Envelope, m *Fetch) {
+	assert(!n.Excludes(env.From), "a removed node receives no entries")
 	through := min(m.Through, max(n.learner.commit, n.acceptor.damage.chosen))
 	if m.From == 0 || m.From > through {
 		return
@@ -377,6 +380,8 @@ func (n *Node) appendChosen(e *Entry) bool {
 
 // take commits the next instance, whose chosen entry e is in the log.
 func (n *Node) take(e *Entry) {
+	assert(e.Instance == n.learner.commit+1, "chosen entries are committed in order")
+	assert(n.proposer.role != RoleMaster, "a master commits only instances whose votes it has counted")
 	n.noteChosen(e.Instance, e.Value)
 	n.setCommit(e.Instance)
 	n.trace(Event{Action: ActTake, Instance: e.Instance, Ballot: e.Ballot, ValueHash: e.Value.Hash()})

@@ -128,6 +128,7 @@ func (l *lease) revoke() {
 // grants from its arrival. If the master measured from the responses, a network delay could make
 // the lease outlast the grants, and two masters could serve reads at once.
 func (n *Node) heartbeat() {
+	assert(n.proposer.role == RoleMaster, "only a master requests a lease")
 	n.lease.round++
 	n.lease.rounds[n.lease.round%leaseRounds] = leaseRound{round: n.lease.round, sentAt: n.now}
 	n.lease.heartbeatAt = n.now.Add(n.cfg.LeasePeriod / 5)
@@ -160,6 +161,9 @@ func (n *Node) heartbeat() {
 // or to this node's configured period, a restart could end the quarantine while the master still
 // serves reads (TLA+ models LSMUT_lowerstale and LSMUT_lowerown).
 func (n *Node) grantTo(b Ballot, period time.Duration) {
+	assert(b == n.acceptor.promised, "a lease is granted only in the promised ballot")
+	assert(period <= MaxLease, "no grant exceeds the longest lease period")
+	assert(!n.Starting(), "a starting voter grants no lease")
 	longest := period
 	end := n.now.Add(period + margin(period))
 	if b == n.lease.grant { // within a ballot, no request can shorten an earlier grant

@@ -47,6 +47,7 @@ func (l Lineage) item(k int) Lineage {
 
 // with returns l extended by a barrier, without the oldest barrier if l is full.
 func (l Lineage) with(i Instance, tag uint32) Lineage {
+	assert(i > l.last(), "a lineage lists its barriers in order")
 	return Lineage(binary.LittleEndian.AppendUint32(appendUint64([]byte(l), uint64(i)), tag)).newest(MaxLineage)
 }
 

@@ -130,6 +130,7 @@ func (n *Node) waiverCounts(votes SeatSet) bool {
 // the protocol version or the membership update the cluster setting. A new master's first entry
 // (its barrier) may allow a node with a corrupt log to finish its recovery.
 func (n *Node) noteChosen(i Instance, v Value) {
+	assert(i > n.learner.commit, "a chosen entry is processed only once")
 	n.keepSum(i, v)
 	if b, ok := v.Barrier(); ok {
 		n.acceptor.damage.onBarrier(b)
@@ -266,6 +267,7 @@ func (n *Node) proposeWaiver(w Waiver) Instance {
 		n.proposer.backlog = []Entry{{Value: v}}
 	}
 	n.proposeBacklog()
+	assert(i < n.nextInstance(), "a waiver never waits for space in the pipeline window")
 	return i
 }
 

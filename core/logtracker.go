@@ -27,6 +27,7 @@ func (l *logTracker) appended(promised Ballot, longestPeriod time.Duration) {
 	if k := len(l.pending); k > 0 {
 		last = l.pending[k-1]
 	}
+	assert(!promised.Less(last.promised), "the promise in the log never decreases")
 	if last.promised != promised || last.longestPeriod != longestPeriod {
 		l.pending = append(l.pending, savedState{l.lastPosition, promised, longestPeriod})
 	}

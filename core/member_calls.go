@@ -51,6 +51,7 @@ func (n *Node) advanceMemberCall(o MemberRequest) Outcome {
 // executeMemberCall performs the next step of a request on the master, and returns the response. A call that has
 // ended is not executed again, because a duplicate could otherwise take effect after the caller was refused.
 func (n *Node) executeMemberCall(o MemberRequest) MemberReply {
+	assert(n.proposer.role == RoleMaster, "only a master executes a membership call")
 	reply, repeated := n.lastMemberReply(o.Call)
 	if reply.Reason != ReasonPending {
 		return reply
@@ -93,6 +94,8 @@ func (n *Node) lastMemberReply(call uint64) (reply MemberReply, found bool) {
 }
 
 func (n *Node) rememberMemberReply(reply MemberReply) {
+	last, _ := n.lastMemberReply(reply.Call)
+	assert(last.Reason == ReasonPending, "a call that has ended keeps its response")
 	// The slice is shared with clones of this Node.
 	others := slices.DeleteFunc(slices.Clone(n.members.replies), func(r MemberReply) bool { return r.Call == reply.Call })
 	n.members.replies = append(others[max(0, len(others)+1-maxMemberReplies):], reply)

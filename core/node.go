@@ -324,6 +324,39 @@ func (n *Node) checkInvariants() {
 	if n.proposer.role > RoleLearner && n.identity.member == 0 {
 		assertf("node has role %v but no member ID", n.proposer.role)
 	}
+	assert(len(n.learner.peers) == len(n.cfg.Seats), "every seat has one peer record")
+	assert(!n.acceptor.promised.Less(n.lease.grant), "a lease is granted only in a ballot that was promised")
+	assert(n.catchUp.through == 0 || n.catchUp.through > n.learner.commit,
+		"a starting voter waits only for entries that it lacks")
+	n.identity.check()
+	n.digests.check()
+	n.checkRole()
+}
+
+// checkRole panics if the node's role contradicts the rest of its state.
+func (n *Node) checkRole() {
+	role := n.proposer.role
+	assert((role == RoleBlank) == (n.identity.genesis == nil), "a node is blank exactly while it has no genesis")
+	assert(role == RoleCandidate || len(n.election.promises) == 0, "only a candidate holds promises")
+	assert(role == RoleMaster || n.lease.end == 0, "only a master holds a lease")
+	if role < RolePreCandidate {
+		return
+	}
+	assert(!n.Starting(), "a starting voter neither campaigns nor leads")
+	assert(!n.acceptor.damage.silent(), "a voter in the first stage of a repair neither campaigns nor leads")
+	assert(!n.learner.installing, "a node that installs a snapshot neither campaigns nor leads")
+	assert(!n.learner.rebuilding, "a node without a state machine neither campaigns nor leads")
+	assert(n.members.Epoch == n.locality.setting.Members.Epoch, "a ballot ends in the step that changes the voters")
+	assert(n.locality.quorum.voters == n.electionQuorum().voters,
+		"updates and elections are decided by the same voters")
+}
+
+// assert panics unless the given rule holds. A rule concerns only the program's own logic, so no input
+// may be able to break it. Use assertf if the report needs values.
+func assert(holds bool, rule string) {
+	if !holds {
+		assertf("%s", rule)
+	}
 }
 
 func assertf(format string, args ...any) {

@@ -255,6 +255,8 @@ func (n *Node) proposeForVote(name string) bool {
 // proposeMembers proposes m as the next membership. If m contains a change of voters, the change is
 // scheduled to take effect Genesis.ChangeDelay instances after the entry.
 func (n *Node) proposeMembers(m Membership) {
+	assert(!n.changingMembers(), "the membership changes one step at a time")
+	assert(m.Instance == n.members.Instance, "a new membership is derived from the current one")
 	m.Instance = n.nextInstance()
 	if m.Change != (Change{}) {
 		m.Change.From = m.Instance + n.identity.genesis.ChangeDelay()
@@ -401,6 +403,7 @@ func (n *Node) whyNoVoteYet(name string) *Obstacle {
 func (n *Node) withPromoted(name string) Membership {
 	m := n.members.Membership
 	a := &n.learner.peers[n.SeatOf(name)].applicant
+	assert(!a.disk.IsZero(), "only a disk that has reported gets a vote")
 	m.LastID++
 	in := *m.Find(name)
 	in.ID = m.LastID

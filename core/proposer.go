@@ -51,11 +51,16 @@ func (p *proposer) check(commit Instance) {
 		if len(p.inFlight) > 0 {
 			assertf("node has role %v but %d proposals in flight", p.role, len(p.inFlight))
 		}
+		assert(len(p.backlog) == 0, "only a master has queued values")
+		assert(!p.handOver.active, "only a master transfers leadership")
+		assert(len(p.progress) == 0, "the voters' progress is discarded with the ballot")
 		return
 	}
 	if p.first == 0 || p.first > commit+Instance(len(p.inFlight))+1 {
 		assertf("master in ballot %v has invalid first instance %d (commit index %d, %d in flight)", p.ballot, p.first, commit, len(p.inFlight))
 	}
+	assert(p.barrier <= commit+Instance(len(p.inFlight)+len(p.backlog)),
+		"a master's barrier is chosen, in flight or queued")
 }
 
 // FreeSlots returns the number of values that may be proposed now, which is the free space in the
@@ -107,6 +112,7 @@ func (n *Node) onPropose(in Propose) {
 // proposeNext accepts v locally for the next instance and returns that instance. The caller must
 // send the Accept to the other voters.
 func (n *Node) proposeNext(v Value, id RequestID) Instance {
+	assert(n.proposer.role == RoleMaster, "only a master proposes")
 	i := n.nextInstance()
 	if i > n.proposable() {
 		assertf("proposing instance %d, but the voters are known only through instance %d", i, n.proposable())
@@ -143,6 +149,7 @@ func (n *Node) proposeFreeze() {
 
 // proposeControl proposes a control entry in the next instance.
 func (n *Node) proposeControl(v Value) {
+	assert(n.learner.commit >= n.proposer.barrier, "a new control entry waits until the barrier is chosen")
 	i := n.proposeNext(v, 0)
 	n.broadcast(&Accept{B: n.proposer.ballot, First: n.proposer.first, Commit: n.learner.commit, From: i, Values: []Value{v}})
 	n.proposer.commitNoticeAt = Never
@@ -152,6 +159,9 @@ func (n *Node) proposeControl(v Value) {
 // BecomeMaster). For each instance reported in the promises, it proposes again the value with the
 // highest ballot. It then proposes the barrier.
 func (n *Node) becomeMaster() {
+	assert(n.election.granted.Len() == len(n.election.promises),
+		"an election counts only promises, and each of them once")
+	assert(len(n.locality.waiting) == 0 && n.locality.lastWaiver == 0, "no waiver is pending from an earlier ballot")
 	reported := n.election.bestEntries(n.learner.commit)
 	n.proposer.role = RoleMaster
 	n.proposer.master = n.cfg.Self
@@ -202,6 +212,7 @@ func (n *Node) sendProposed(from Instance, values []Value) {
 func (n *Node) reclaimRequest(e Entry) RequestID {
 	for k, c := range n.proposer.carried {
 		if c.Instance == e.Instance && c.Ballot == e.Ballot {
+			assert(c.Ballot.Less(n.proposer.ballot), "a request is carried only into a higher ballot")
 			n.proposer.carried = slices.Delete(n.proposer.carried, k, k+1)
 			return c.RequestID
 		}
@@ -225,6 +236,7 @@ func (n *Node) onAccepted(from Seat, m *Accepted) {
 }
 
 func (n *Node) countVotes(seat Seat, from, through Instance) {
+	assert(seat != n.cfg.Self, "the master's own vote counts only through its durable log")
 	base := n.learner.commit + 1
 	for i := max(from, base); i <= through && int(i-base) < len(n.proposer.inFlight); i++ {
 		n.proposer.inFlight[i-base].votes = n.proposer.inFlight[i-base].votes.With(seat)

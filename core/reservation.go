@@ -72,6 +72,7 @@ func (m Membership) withoutReservation(label string) Membership {
 }
 
 func (m Membership) withReservation(r Member) Membership {
+	assert(r.Name == "", "a reservation has no name")
 	m = m.withoutReservation(r.Label())
 	m.Reservations = append(m.Reservations, r)
 	return m
@@ -80,6 +81,7 @@ func (m Membership) withReservation(r Member) Membership {
 // advanceListedRequest is the part of advanceMemberRequest for a request that refers to a listed ID. The request
 // succeeds if the membership is in the requested state, so the caller must first check that the ID exists.
 func (n *Node) advanceListedRequest(o MemberRequest) Outcome {
+	assert(n.now < n.LeaseEnd(), "only a master that serves reads reports the success of a request")
 	member := n.members.FindListed(o.Node.EtcdID)
 	switch {
 	case o.Op == MemberOpReserve && member == nil:
@@ -100,6 +102,8 @@ func (n *Node) advanceListedRequest(o MemberRequest) Outcome {
 }
 
 func (n *Node) reserve(o MemberRequest) Outcome {
+	version, _ := n.Version()
+	assert(version >= reservationsSince, "a reservation enters the log only after every node can read it")
 	r := Member{EtcdID: o.Node.EtcdID, Address: o.Node.Address, WantsVote: o.Node.WantsVote}
 	m := n.members.withReservation(r)
 	var voters, learners int // as they will be once all nodes have arrived and caught up

@@ -66,6 +66,7 @@ func (n *Node) ensureSeat(name string) Seat {
 	}
 	n.cfg.Seats = slices.Clone(n.cfg.Seats) // the slice is shared with the host and with clones of this Node
 	seat := n.freeSeat()
+	assert(n.voter(seat) == nil, "the seat of a voter is never reused")
 	n.cfg.Seats[seat] = SeatConfig{Name: name, Learner: true}
 	n.learner.peers[seat] = peer{}
 	n.effects.PeersChanged = true
@@ -113,6 +114,7 @@ func (n *Node) seatMembers() {
 	for _, l := range n.members.Learners {
 		n.ensureSeat(l.Name)
 	}
+	assert(n.identity.voters.Len() == len(n.members.Voters), "every voter has a seat of its own")
 	n.identity.electionQuorum = Majority(n.identity.voters)
 	n.updateQuorum()
 	n.effects.PeersChanged = true

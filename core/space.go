@@ -219,6 +219,7 @@ func (n *Node) confirmDiscard(requester, voter Seat) {
 	if !n.electionQuorum().Met(p.intact) || !n.quorum().Met(p.intact) {
 		return
 	}
+	assert(!p.intact.Has(requester), "the requester's own copy never counts towards its permit")
 	permit := n.envelope(requester, &DiscardPermit{Ticket: p.request.Ticket, Commit: p.request.Commit})
 	permit.ToInc = p.disk
 	n.effects.SendAfterSync = append(n.effects.SendAfterSync, permit)
@@ -232,6 +233,8 @@ func (n *Node) DiscardPermit(now Time) *DiscardPermit {
 	if now >= n.space.until || !n.space.Stuck {
 		return nil
 	}
+	assert(n.space.permit == nil || n.space.permit.Ticket == n.space.request.Ticket,
+		"a permit is valid only for its request")
 	return n.space.permit
 }
 

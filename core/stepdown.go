@@ -47,6 +47,7 @@ func (n *Node) canChoose() bool {
 // leaveForHigherBallot leaves the current ballot but keeps its client requests pending for one
 // lease period, so that they can complete if this node is re-elected.
 func (n *Node) leaveForHigherBallot() {
+	assert(n.proposer.role == RoleMaster, "only a master carries requests into a higher ballot")
 	n.leaveBallot()
 	n.proposer.carriedUntil = n.now.Add(n.cfg.LeasePeriod)
 }
@@ -75,6 +76,8 @@ func (n *Node) noteProposer(b Ballot) {
 // bumpBallot leaves the current ballot and campaigns in a ballot above the highest known promise.
 // Unexpired lease grants do not block this campaign, because they were made to this node.
 func (n *Node) bumpBallot() {
+	assert(n.proposer.ballot.Less(n.proposer.bump.higherPromise),
+		"a master changes its ballot only for a higher promise")
 	n.election.highestRound = max(n.election.highestRound, n.proposer.bump.higherPromise.Round)
 	n.leaveForHigherBallot()
 	n.campaignAfter(n.now, n.jitter())

@@ -58,6 +58,7 @@ func (m *Promise) wellFormed() bool {
 // Logs have no gaps. If no promise has an intact entry for a decided instance, nothing is chosen
 // there or at any later instance, and decide removes the later entries from the promises.
 func (n *Node) decide() bool {
+	assert(n.electionQuorum().Met(n.election.granted), "lost entries are decided only with the promises of a majority")
 	promises := n.election.promises
 	if !slices.ContainsFunc(promises, func(p receivedPromise) bool { return len(p.lost) > 0 }) {
 		return true
