@@ -120,6 +120,7 @@ func (n *Node) lostEntries(from Instance) (lost []Unknown) {
 	if !d.any() {
 		return nil
 	}
+	assert(d.voting, "a damaged voter promises only once it has an entry for every lost instance")
 	for i := from; i <= a.last(); i++ {
 		if e := a.entry(i); e != nil && e.lost() {
 			lost = append(lost, Unknown{Instance: i, Ballot: d.bound(i)})
@@ -291,7 +292,8 @@ func (n *Node) onLoss(m *Loss) {
 	others := n.identity.voters &^ SeatSet(0).With(n.cfg.Self)
 	indispensable := n.votes() && m.Instance >= n.members.Epoch && !n.electionQuorum().Met(others)
 	own := n.acceptor.entry(m.Instance)
-	if own == nil || own.lost() || own.ballot.Less(m.Ballot) && !indispensable {
+	intact := own != nil && !own.lost()
+	if !intact || own.ballot.Less(m.Ballot) && !indispensable {
 		n.noteUndecided(m.Instance, 0)
 		return
 	}

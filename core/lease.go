@@ -128,6 +128,7 @@ func (l *lease) revoke() {
 // grants from its arrival. If the master measured from the responses, a network delay could make
 // the lease outlast the grants, and two masters could serve reads at once.
 func (n *Node) heartbeat() {
+	assert(n.proposer.role == RoleMaster, "only a master requests a lease")
 	n.lease.round++
 	n.lease.rounds[n.lease.round%leaseRounds] = leaseRound{round: n.lease.round, sentAt: n.now}
 	n.lease.heartbeatAt = n.now.Add(n.cfg.LeasePeriod / 5)
@@ -160,6 +161,9 @@ func (n *Node) heartbeat() {
 // or to this node's configured period, a restart could end the quarantine while the master still
 // serves reads (TLA+ models LSMUT_lowerstale and LSMUT_lowerown).
 func (n *Node) grantTo(b Ballot, period time.Duration) {
+	assert(b == n.acceptor.promised, "a lease is granted only in the promised ballot")
+	assert(period <= MaxLease, "no grant exceeds the longest lease period")
+	assert(!n.Starting(), "a starting voter grants no lease")
 	longest := period
 	end := n.now.Add(period + margin(period))
 	if b == n.lease.grant { // within a ballot, no request can shorten an earlier grant
@@ -181,6 +185,11 @@ func (n *Node) grantTo(b Ballot, period time.Duration) {
 // a higher ballot has been elected.
 func (n *Node) grantIsDurable(b Ballot, period time.Duration) bool {
 	return n.log.durable.promised == b && n.log.durable.longestPeriod >= period
+}
+
+// grantsPromisedBallot reports whether this node has an unexpired grant in the ballot that it has promised.
+func (n *Node) grantsPromisedBallot() bool {
+	return n.lease.grant == n.acceptor.promised && n.now < n.lease.grantEnd
 }
 
 // onHeartbeat handles a lease request on an acceptor (spec: LeaseGrant). The response waits for an
@@ -220,8 +229,9 @@ func (n *Node) onHeartbeat(from Seat, m *Heartbeat) {
 // has not expired (spec: LeaseGrant). All other cases are left to the Heartbeat that accompanies
 // the Renew.
 func (n *Node) onRenew(from Seat, m *Renew) {
-	granted := n.lease.grant == m.B && n.acceptor.promised == m.B && n.now < n.lease.grantEnd && n.lease.released.Less(m.B)
-	if !granted || m.Period != n.lease.masterPeriod || !n.votes() || !n.grantIsDurable(m.B, m.Period) {
+	granted := m.B == n.acceptor.promised && n.grantsPromisedBallot() && n.lease.released.Less(m.B)
+	recorded := m.Period == n.lease.masterPeriod && n.grantIsDurable(m.B, m.Period)
+	if !granted || !recorded || !n.votes() {
 		return
 	}
 	n.grantTo(m.B, m.Period)
@@ -299,7 +309,7 @@ func (n *Node) extendLease() {
 // Holding a lease is not sufficient. Until the barrier is applied, the state machine may lack
 // updates that an earlier master has acknowledged, so a read could return stale data.
 func (n *Node) LeaseEnd() Time {
-	if n.proposer.role != RoleMaster || n.learner.commit < n.proposer.barrier || n.learner.applied < n.proposer.barrier || !n.trusted() {
+	if n.proposer.role != RoleMaster || n.learner.applied < n.proposer.barrier || !n.trusted() {
 		return 0
 	}
 	return n.lease.end

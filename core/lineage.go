@@ -47,6 +47,7 @@ func (l Lineage) item(k int) Lineage {
 
 // with returns l extended by a barrier, without the oldest barrier if l is full.
 func (l Lineage) with(i Instance, tag uint32) Lineage {
+	assert(i > l.last(), "a lineage lists its barriers in order")
 	return Lineage(binary.LittleEndian.AppendUint32(appendUint64([]byte(l), uint64(i)), tag)).newest(MaxLineage)
 }
 
@@ -118,7 +119,8 @@ func (br Branch) through() Instance { return max(br.Commit, br.Lineage.last()) }
 
 // forKind returns the part of br that a message of the given kind carries.
 func (br Branch) forKind(kind MessageKind) Branch {
-	if kind == KindAccept || kind == KindAccepted || kind == KindForwardReply || kind.Lane() != LaneConsensus {
+	perUpdate := kind == KindAccept || kind == KindAccepted || kind == KindForwardReply
+	if perUpdate || kind.Lane() != LaneConsensus {
 		br.Lineage = br.Lineage.newest(briefLineage)
 	}
 	return br

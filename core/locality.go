@@ -130,6 +130,7 @@ func (n *Node) waiverCounts(votes SeatSet) bool {
 // the protocol version or the membership update the cluster setting. A new master's first entry
 // (its barrier) may allow a node with a corrupt log to finish its recovery.
 func (n *Node) noteChosen(i Instance, v Value) {
+	assert(i > n.learner.commit, "a chosen entry is processed only once")
 	n.keepSum(i, v)
 	if b, ok := v.Barrier(); ok {
 		n.acceptor.damage.onBarrier(b)
@@ -216,7 +217,7 @@ func (n *Node) waiveRefused(in Waive) Outcome {
 		return refused("no voter is in datacentre %q (known datacentres: %s)", in.Datacentre, strings.Join(n.members.Datacentres(), " "))
 	case n.proposer.role != RoleMaster:
 		return notMaster
-	case n.pastUpdates() || !in.Waived && (n.changingVoters() || n.kindInFlight(KindMembers)):
+	case n.pastUpdates() || !in.Waived && n.changingMembers():
 		// The last instances before a change of voters need only a simple majority. An entry that
 		// makes a datacentre required again could therefore be chosen without a vote from that
 		// datacentre.
@@ -266,6 +267,7 @@ func (n *Node) proposeWaiver(w Waiver) Instance {
 		n.proposer.backlog = []Entry{{Value: v}}
 	}
 	n.proposeBacklog()
+	assert(i < n.nextInstance(), "a waiver never waits for space in the pipeline window")
 	return i
 }
 

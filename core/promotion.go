@@ -56,8 +56,14 @@ func (n *Node) mustReport() bool {
 	if n.identity.genesis == nil || n.cfg.CatchUpOnly {
 		return false
 	}
+	return n.identity.member == 0 || n.forgotten() || n.addressChanged()
+}
+
+// addressChanged reports whether the configuration file gives this node, which must be a voter, an address
+// other than the one that a membership entry has recorded.
+func (n *Node) addressChanged() bool {
 	address := n.cfg.Seats[n.cfg.Self].Address
-	return n.identity.member == 0 || n.forgotten() || n.members.Instance != 0 && address != "" && address != n.voter(n.cfg.Self).Address
+	return n.members.Instance != 0 && address != "" && address != n.voter(n.cfg.Self).Address
 }
 
 // tickReport sends a periodic Report to every node that might be the master. This includes the
@@ -249,6 +255,8 @@ func (n *Node) proposeForVote(name string) bool {
 // proposeMembers proposes m as the next membership. If m contains a change of voters, the change is
 // scheduled to take effect Genesis.ChangeDelay instances after the entry.
 func (n *Node) proposeMembers(m Membership) {
+	assert(!n.changingMembers(), "the membership changes one step at a time")
+	assert(m.Instance == n.members.Instance, "a new membership is derived from the current one")
 	m.Instance = n.nextInstance()
 	if m.Change != (Change{}) {
 		m.Change.From = m.Instance + n.identity.genesis.ChangeDelay()
@@ -395,6 +403,7 @@ func (n *Node) whyNoVoteYet(name string) *Obstacle {
 func (n *Node) withPromoted(name string) Membership {
 	m := n.members.Membership
 	a := &n.learner.peers[n.SeatOf(name)].applicant
+	assert(!a.disk.IsZero(), "only a disk that has reported gets a vote")
 	m.LastID++
 	in := *m.Find(name)
 	in.ID = m.LastID
