@@ -140,7 +140,7 @@ func (k *backups) advance(now core.Time, w *backupWait) (*Backup, error) {
 		return k.pinCheckpoint(w.instance)
 	case w.phase == backupCheckpointing:
 		return nil, nil
-	case w.phase == backupApplying && k.r.applier.applied >= w.instance:
+	case k.readyForCheckpoint(w):
 		w.phase = backupCheckpointing
 		k.r.Checkpoint(w)
 		return nil, nil
@@ -152,6 +152,11 @@ func (k *backups) advance(now core.Time, w *backupWait) (*Backup, error) {
 		return nil, fmt.Errorf("%w, because it has applied instance %d of %d", ErrUnconfirmed, k.r.applier.applied,
 			w.instance)
 	}
+}
+
+// readyForCheckpoint reports whether w is waiting for an instance that has now been applied.
+func (k *backups) readyForCheckpoint(w *backupWait) bool {
+	return w.phase == backupApplying && k.r.applier.applied >= w.instance
 }
 
 // checkState returns an error if not even a stale backup may be taken from this node.
@@ -174,8 +179,7 @@ func (k *backups) due(now core.Time) core.Time {
 		if w.phase == backupCheckpointing {
 			continue
 		}
-		if w.err != nil || w.phase == backupCheckpointed ||
-			w.phase == backupApplying && k.r.applier.applied >= w.instance {
+		if w.err != nil || w.phase == backupCheckpointed || k.readyForCheckpoint(w) {
 			return now
 		}
 		due = min(due, w.deadline)

@@ -244,8 +244,7 @@ func (k *timekeeper) send(now core.Time) {
 
 // receive records the Clock of a voter's message.
 func (k *timekeeper) receive(now core.Time, env *core.Envelope) {
-	if env.Clock < 0 || env.Clock > core.MaxWallTime || env.Cluster != k.r.node.Cluster() ||
-		!k.r.node.IsVoter(env.From, env.FromInc) {
+	if env.Clock < 0 || env.Clock > core.MaxWallTime || !k.r.sentByVoter(env) {
 		return
 	}
 	switch env.Msg.(type) {
@@ -260,6 +259,11 @@ func (k *timekeeper) receive(now core.Time, env *core.Envelope) {
 		}
 	default:
 	}
+}
+
+// sentByVoter reports whether the sender of env is a voter of this node's cluster.
+func (r *Replica) sentByVoter(env *core.Envelope) bool {
+	return env.Cluster == r.node.Cluster() && r.node.IsVoter(env.From, env.FromInc)
 }
 
 // tick corrects the estimate. It needs no wake-up, because only a Flush issues stamps.
@@ -297,7 +301,7 @@ func (k *timekeeper) logTime(now core.Time) core.WallTime {
 
 // mayProposeTimestamp reports whether proposeTimestamp would propose an entry.
 func (k *timekeeper) mayProposeTimestamp(now core.Time) bool {
-	return k.r.proposer.mayPropose() && k.r.node.Fits(1+core.StampBytes) && k.logTime(now) != 0
+	return k.r.proposer.mayProposeBytes(1+core.StampBytes) && k.logTime(now) != 0
 }
 
 // proposeTimestamp proposes an entry that only advances the time of the log, and reports whether it

@@ -271,13 +271,15 @@ func (f *forwarder) due(now core.Time) core.Time {
 	switch {
 	case f.count == 0:
 		return core.Never
-	case f.waiting.Waiting().Updates > 0 &&
-		(f.whyNoUpdates() != nil || f.r.Leads() && f.ballot.Less(f.r.node.Ballot())), f.maySend(now):
+	case f.waiting.Waiting().Updates > 0 && (f.whyNoUpdates() != nil || f.leadsNewerBallot()), f.maySend(now):
 		return now
 	default:
 		return max(now, min(f.oldest.Add(f.r.requestTimeout()), f.pollDue(), f.shedDue()))
 	}
 }
+
+// leadsNewerBallot reports whether this node has become the master of a ballot that tick has not noted yet.
+func (f *forwarder) leadsNewerBallot() bool { return f.r.Leads() && f.ballot.Less(f.r.node.Ballot()) }
 
 func (f *forwarder) noteMaster(seat core.Seat, b core.Ballot) {
 	if f.ballot.Less(b) {

@@ -134,7 +134,8 @@ func (o *handOvers) try(now core.Time, h *handOver) {
 // onOutcome completes a leadership transfer or schedules another attempt.
 func (o *handOvers) onOutcome(now core.Time, h *handOver, err error) {
 	again := now.Add(o.r.handOverTimeout() / 25)
-	if err == nil || RefusedFor(err, core.ReasonOnlyVoter) || again >= h.deadline || o.r.node.Role() != core.RoleMaster {
+	possible := o.r.Leads() && !RefusedFor(err, core.ReasonOnlyVoter)
+	if err == nil || !possible || again >= h.deadline {
 		h.onDone(now, err)
 		return
 	}

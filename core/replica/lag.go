@@ -141,10 +141,9 @@ func (l *lag) send(now core.Time) {
 
 // receive records the announcement of the master or the report of a voter.
 func (l *lag) receive(now core.Time, env *core.Envelope) {
-	n := l.r.node
 	switch {
-	case env.Applied == 0 && env.Lag == 0, env.Cluster != n.Cluster(), !n.IsVoter(env.From, env.FromInc):
-	case env.From == n.Master():
+	case env.Applied == 0 && env.Lag == 0, !l.r.sentByVoter(env):
+	case env.From == l.r.node.Master():
 		l.masterApplied = max(l.masterApplied, env.Applied)
 	case env.Lag > l.target():
 		l.slowFollowerUntil = now.Add(l.r.cfg.Core.LeasePeriod)

@@ -56,8 +56,8 @@ func (d *leaderTasks) due(core.Time) core.Time {
 		return core.Never
 	}
 	due := d.Due()
-	if due == core.Never || d.r.proposer.byID[d.proposalID] != nil || !d.r.proposer.mayPropose() ||
-		!d.r.node.Fits(core.StampBytes+core.MaxLeaderTaskBytes) {
+	if due == core.Never || d.r.proposer.byID[d.proposalID] != nil ||
+		!d.r.proposer.mayProposeBytes(core.StampBytes+core.MaxLeaderTaskBytes) {
 		return core.Never
 	}
 	return due

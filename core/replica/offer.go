@@ -62,7 +62,8 @@ func (f *feeder) noteOffer(peer core.Seat, to core.Incarnation, through core.Ins
 // dispute, whereas a copy of this store would not count, and the cluster would wait for an operator.
 func (f *feeder) snapshotIsFaster(feed core.Feed, next []core.Entry) bool {
 	newest, _ := f.r.sm.Checkpoints()
-	if len(next) == 0 || feed.From > newest || feed.Through < newest || f.offers[feed.Envelope.To].continuedBy(feed) {
+	spansCheckpoint := feed.From <= newest && newest <= feed.Through
+	if len(next) == 0 || !spansCheckpoint || f.offers[feed.Envelope.To].continuedBy(feed) {
 		return false
 	}
 	skipped := f.replayCost(next, newest)

@@ -244,6 +244,9 @@ func (p *proposer) mayPropose() bool {
 	return p.r.node.FreeSlots() > 0 && !p.r.memoryFull && !p.r.congested()
 }
 
+// mayProposeBytes is like mayPropose for a value of the given size.
+func (p *proposer) mayProposeBytes(size int) bool { return p.mayPropose() && p.r.node.Fits(size) }
+
 // failLateQueue fails all queued updates with ErrBusy once the master has made no progress with them
 // for the disk timeout, so that their clients can retry. Newer updates fail too, because they must
 // not overtake the oldest one. An update that only waits for its turn does not time out.

@@ -85,7 +85,8 @@ func (p *replay) tick(now core.Time) {
 func (p *replay) awaitsMaster(now core.Time) bool {
 	node := p.r.node
 	reached := node.Master() != core.NoSeat || node.Role() >= core.RoleCandidate
-	return reached && !p.blank && (now < p.stalledAt || p.r.applier.applied < node.HighestKnownCommit())
+	stalled := now >= p.stalledAt && p.r.applier.applied >= node.HighestKnownCommit()
+	return reached && !p.blank && !stalled
 }
 
 // due returns the time at which the node stops waiting for a master, or core.Never.
