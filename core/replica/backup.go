@@ -88,6 +88,8 @@ func (r *Replica) OpenBackup(now core.Time, req BackupRequest, tag any) {
 
 // onResponse records the result of the read or the checkpoint.
 func (w *backupWait) onResponse(a Response) {
+	assert(w.phase == backupConfirming || w.phase == backupCheckpointing,
+		"a backup gets one response to each of its requests")
 	if a.View != nil {
 		a.View.Release()
 	}

@@ -111,6 +111,7 @@ func (k *timekeeper) time(now core.Time) core.WallTime {
 }
 
 func (k *timekeeper) settle(now core.Time, t core.WallTime) {
+	assert(t != 0, "the estimate never settles on an unknown or withheld reading")
 	k.estimate = reading{t, now}
 	k.settled = true
 }

@@ -95,7 +95,7 @@ type Forwarded struct {
 	ticket    admission.Ticket // set while the update is in forwarder.sent
 	tag       any
 	since     core.Time   // arrival time, or 0 until the next Flush sets it
-	ballot    core.Ballot // ballot for which the update was sent
+	ballot    core.Ballot // ballot for which the update was sent, or zero if it was not sent or was returned
 	turnAt    core.Time   // time at which the update entered forwarder.sent, or 0 while it waits
 	sentAt    core.Time
 	polls     uint64 // number of polls that preceded the most recent transmission
@@ -136,6 +136,8 @@ func (r *Replica) Forward(req Request) *Forwarded {
 }
 
 func (f *forwarder) wait(u *Forwarded) {
+	assert(u.ballot.IsZero() || u.ballot.Less(f.r.applier.fence),
+		"an update waits again only if the master has returned it or its ballot is fenced")
 	u.turnAt = 0
 	f.waiting.Push(admission.Update{Demand: u.demand, Bytes: len(u.update)}, u)
 }
@@ -309,11 +311,13 @@ func (f *forwarder) maySend(now core.Time) bool {
 func (f *forwarder) sendWaiting(now core.Time) {
 	f.advancedAt = now
 	first := len(f.sent)
+	assert(first == 0 || !f.ballot.Less(f.sent[0].ballot), "the ballots of the sent updates never decrease")
 	for len(f.sent) < core.MaxForwarded {
 		u, ticket, ok := f.waiting.Next()
 		if !ok {
 			break
 		}
+		assert(!u.cancelled, "a cancelled update gets no new sequence number")
 		u.ballot = f.ballot
 		u.ticket = ticket
 		u.turnAt = now
@@ -330,6 +334,8 @@ func (f *forwarder) transmit(now core.Time, first uint64, updates []*Forwarded) 
 		m := &core.Forward{B: updates[0].ballot, Origin: f.r.cfg.Core.ProcessID, Floor: f.floor, First: first}
 		for bytes := 0; len(updates) > 0 && bytes < maxForwardMessageBytes; updates = updates[1:] {
 			u := updates[0]
+			assert(f.find(first+uint64(len(m.Updates))) == u && u.ballot == m.B,
+				"an update is transmitted with its own sequence number and ballot")
 			u.sentAt = now
 			u.polls = f.polls
 			m.Updates = append(m.Updates, u.update)
@@ -417,6 +423,7 @@ func (f *forwarder) onForwardReply(now core.Time, from core.Seat, m *core.Forwar
 // requeueReturned makes an update wait again that the master will never propose under this sequence number.
 func (f *forwarder) requeueReturned(sequence uint64) {
 	u := f.takeSent(sequence)
+	u.ballot = core.Ballot{}
 	if u.demand.VariableSteps > 0 {
 		// The estimate is old, and the schedulers would take it for a new one.
 		u.demand.Work = max(u.demand.Work, admission.CostlyWork/8)
@@ -554,9 +561,11 @@ func (f *forwarder) failWaiting(err error, fails func(*Forwarded) bool) {
 
 func (f *forwarder) check() {
 	waiting := f.waiting.Waiting().Updates
-	if f.count < waiting || f.count > waiting+len(f.sent) || f.count == 0 && (f.bytes != 0 || !f.waiting.Idle()) {
+	if f.count < waiting || f.count > waiting+len(f.sent) {
 		assertf("inconsistent forwarder: %d updates of %d bytes, %d waiting, %d sent", f.count, f.bytes, waiting, len(f.sent))
 	}
+	assert(f.count > 0 || f.bytes == 0 && f.waiting.Idle(), "a forwarder without updates uses none of its limits")
+	assert(len(f.sent) == 0 || f.sent[0] != nil, "the floor is the sequence number of an unfinished update")
 	if len(f.sent) > core.MaxForwarded {
 		assertf("%d sequence numbers are in flight", len(f.sent))
 	}

@@ -234,6 +234,13 @@ func (s *session) status(sequence uint64) forwardStatus {
 	return forwardStatus(s.statuses[sequence-s.floor])
 }
 
+// noteProposed records that the update with the given sequence number is about to be proposed.
+func (s *session) noteProposed(sequence uint64) {
+	// The origin reports a refusal as "not executed", and sends a missing update again.
+	assert(sequence < s.floor || s.status(sequence) == statusAccepted, "only an accepted update is proposed")
+	s.proposed = max(s.proposed, sequence)
+}
+
 // setStatus records that a forwarded update was queued, if err is nil, or else why it will not be
 // proposed.
 func (t *sessions) setStatus(req *Request, err error) {
@@ -241,6 +248,7 @@ func (t *sessions) setStatus(req *Request, err error) {
 	if !s.extendTo(req.sequence) {
 		return // the origin has given up on the update
 	}
+	assert(s.status(req.sequence) <= statusAccepted, "the refusal of a forwarded update is final")
 	status := statusOf(err)
 	s.statuses[req.sequence-s.floor] = byte(status)
 	if status > statusAccepted && !slices.Contains(t.refusing, s) {

@@ -90,6 +90,8 @@ func (f *freshness) tick(core.Time) {
 		next.Until = f.freshUntil()
 	}
 	if old := f.r.reads.freshness.Load(); old == nil || *old != next {
+		assert(old == nil || next.Until == 0 || next.Applied >= old.Applied,
+			"a current state is not older than the previous one")
 		f.r.reads.freshness.Store(new(next))
 	}
 }

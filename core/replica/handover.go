@@ -128,6 +128,7 @@ func (o *handOvers) completeDrops(now core.Time) {
 func (r *Replica) handOverTimeout() time.Duration { return r.node.HandOverTimeout() }
 
 func (o *handOvers) try(now core.Time, h *handOver) {
+	assert(!slices.Contains(o.retries, h), "a leadership transfer makes one attempt at a time")
 	o.r.step(now, core.HandOver{To: h.to, RequestID: o.r.admin.register(h), Temporary: h.temporary})
 }
 

@@ -28,9 +28,9 @@ func (d *leaderTasks) init(now core.Time) {
 	d.observeApplied(now)
 }
 
-// observeApplied notifies the leader tasks of newly applied entries. It must not be called while an
-// apply job is running.
+// observeApplied notifies the leader tasks of newly applied entries.
 func (d *leaderTasks) observeApplied(now core.Time) {
+	assert(!d.r.applier.busy(), "the leader tasks observe the state only between two apply jobs")
 	d.Observe(now)
 	d.asked = 0
 }
@@ -85,6 +85,7 @@ func (d *leaderTasks) tick(now core.Time) {
 	if d.leading {
 		d.LimitHistory(d.r.node.HistoryLimit())
 	}
+	assert(len(d.held) == len(d.unconfirmed)+len(d.queries), "each held query is in exactly one queue")
 	if len(d.held) > 0 {
 		d.serveQueries(now)
 	}

@@ -74,6 +74,7 @@ func (h *logHold) tick(now core.Time) {
 	if now < h.due(now) {
 		return
 	}
+	assert(h.until == core.Never, "only a node that archives announces a hold")
 	h.announceAt = now.Add(holdAnnouncementInterval)
 	h.r.output.Send = append(h.r.output.Send, h.r.node.AddressLogKeepers(&core.LogHold{From: h.from})...)
 }

@@ -130,6 +130,7 @@ func (p *proposer) add(now core.Time, prop *proposal) core.RequestID {
 // assignInstance records the instance and ballot in which the Node proposed a value.
 func (p *proposer) assignInstance(proposed core.Proposed) {
 	if prop := p.byID[proposed.RequestID]; prop != nil {
+		assert(prop.Instance == 0 || prop.Instance == proposed.Instance, "a proposal keeps its instance")
 		prop.Proposed = proposed
 		p.byInstance[proposed.Instance] = prop
 	}
@@ -157,6 +158,8 @@ func (p *proposer) oldest() *proposal {
 			return prop
 		}
 	}
+	assert(len(p.byID) == 0, "no pending proposal has an ID below firstID")
+	assert(len(p.byInstance) == 0, "only pending proposals are indexed by instance")
 	return nil
 }
 
@@ -230,7 +233,9 @@ func (p *proposer) propose(now core.Time) {
 		prop, updates := p.nextProposal(k, bytes)
 		p.batches++
 		p.updates += uint64(k)
-		p.r.step(now, core.Propose{RequestID: p.add(now, prop), Value: p.encode(stamp, runs, updates)})
+		value := p.encode(stamp, runs, updates)
+		assert(len(value) == size, "a batch has the size for which the pipeline has capacity")
+		p.r.step(now, core.Propose{RequestID: p.add(now, prop), Value: value})
 		p.r.leaderTasks.Proposed(prop.Instance, updates)
 		if len(runs) > 0 {
 			p.r.sessions.noteBatch(prop.Instance)
@@ -349,7 +354,9 @@ func (p *proposer) nextProposal(k, bytes int) (*proposal, [][]byte) {
 		if req.session == nil {
 			clients = append(clients, client{tag: req.Tag, index: j})
 		} else {
-			req.session.proposed = max(req.session.proposed, req.sequence)
+			assert(req.session.ballot == p.r.node.Ballot(),
+				"an update is proposed only in the ballot for which it was forwarded")
+			req.session.noteProposed(req.sequence)
 		}
 	}
 	p.queue.bytes -= bytes

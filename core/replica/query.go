@@ -132,6 +132,7 @@ func (q *queries) onQueryReply(m *core.QueryReply) {
 	if m.Origin != q.r.cfg.Core.ProcessID {
 		return
 	}
+	assert(q.sent <= len(q.pending), "only pending queries count as sent")
 	sent := q.pending[:q.sent]
 	end := 0 // position after the last answered query
 	for _, item := range m.Items {

@@ -85,6 +85,8 @@ func (x *indexReads) trace(e core.Event) {
 // tick requests a read index for the waiting reads and, on the master, responds to such
 // requests.
 func (x *indexReads) tick(now core.Time) {
+	assert(len(x.applying) == 0 || x.applying[len(x.applying)-1].number <= x.answered,
+		"a read takes its index from the response to a request that was sent after its arrival")
 	if x.r.lag.refuses {
 		x.r.reader.failAll(&x.asking, ErrBehind)
 	}

@@ -47,6 +47,7 @@ func (r *ReadView) load() *readState {
 		if p.view.Retain() {
 			return p
 		}
+		assert(r.state.Load() != p, "a view remains valid while it is published")
 	}
 }
 
