@@ -128,13 +128,15 @@ func (o *handOvers) completeDrops(now core.Time) {
 func (r *Replica) handOverTimeout() time.Duration { return r.node.HandOverTimeout() }
 
 func (o *handOvers) try(now core.Time, h *handOver) {
+	assert(!slices.Contains(o.retries, h), "a leadership transfer makes one attempt at a time")
 	o.r.step(now, core.HandOver{To: h.to, RequestID: o.r.admin.register(h), Temporary: h.temporary})
 }
 
 // onOutcome completes a leadership transfer or schedules another attempt.
 func (o *handOvers) onOutcome(now core.Time, h *handOver, err error) {
 	again := now.Add(o.r.handOverTimeout() / 25)
-	if err == nil || RefusedFor(err, core.ReasonOnlyVoter) || again >= h.deadline || o.r.node.Role() != core.RoleMaster {
+	possible := o.r.Leads() && !RefusedFor(err, core.ReasonOnlyVoter)
+	if err == nil || !possible || again >= h.deadline {
 		h.onDone(now, err)
 		return
 	}
