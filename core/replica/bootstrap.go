@@ -27,6 +27,13 @@ type marker struct {
 	activityBase
 	present bool
 	retryAt core.Time
+	failure error // error of the last attempt to remove the marker, or nil
+}
+
+func (m *marker) describe(_ core.Time, s *Status) {
+	if m.failure != nil {
+		s.MaintenanceError = "cannot remove the file " + NewClusterMarker + ": " + m.failure.Error()
+	}
 }
 
 // findMarker reports whether dir contains the NewClusterMarker file.
@@ -72,6 +79,7 @@ func (m *marker) start(now core.Time) {
 	}
 	m.startSideJob(sideWork, JobMaintenance, run, func(now core.Time) {
 		m.present = err != nil
+		m.failure = err
 		m.retryAt = now.Add(markerRetry)
 	})
 }

@@ -4,10 +4,12 @@ import (
 	"path"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 )
 
@@ -85,6 +87,28 @@ func TestBootstrap_ConsumesTheMarkersDespiteACrash(t *testing.T) {
 		}
 		require.False(t, slices.ContainsFunc([]int{0, 1, 2}, b.marked), "after a crash at step %d", steps)
 	}
+}
+
+// frozenNames is a disk on which no file can be removed or renamed.
+type frozenNames struct{ disk.Disk }
+
+func (frozenNames) Remove(string) error         { return disk.ErrIO }
+func (frozenNames) Rename(string, string) error { return disk.ErrIO }
+
+func TestBootstrap_AMarkerThatCannotBeRemovedIsReported(t *testing.T) {
+	b := newExplicitBench(t)
+	for k := range 3 {
+		b.startMarked(k)
+	}
+	b.nodes[0].disk = frozenNames{b.disks[0]}
+	b.elect()
+	b.pass(3 * time.Second)
+	require.Contains(t, b.status(0).MaintenanceError, NewClusterMarker)
+
+	b.nodes[0].disk = b.disks[0]
+	b.pass(3 * time.Second)
+	require.Empty(t, b.status(0).MaintenanceError)
+	require.False(t, b.marked(0))
 }
 
 func TestBootstrap_EmptyNodeJoinsWithoutPermission(t *testing.T) {

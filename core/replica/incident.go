@@ -72,11 +72,17 @@ type incidents struct {
 	file    *incidentFile // current contents, which may not be durable yet
 	dirty   bool          // true if file has changes that no job has begun to write
 	retryAt core.Time
+	failure error // error of the last write if that write will be repeated, or nil
 	// requests holds the tags of the Acknowledge requests that wait for the next write.
 	requests []any
 }
 
-func (in *incidents) describe(_ core.Time, s *Status) { s.Incidents = in.file.open() }
+func (in *incidents) describe(_ core.Time, s *Status) {
+	s.Incidents = in.file.open()
+	if in.failure != nil {
+		s.MaintenanceError = "cannot write the file " + incidentName + ": " + in.failure.Error()
+	}
+}
 
 // record reports an incident in Status from now on, and makes it durable in the background
 // or, at the latest, in Close. Recording the same incident again has no effect.
@@ -124,6 +130,9 @@ func (in *incidents) start(now core.Time) {
 	var err error
 	run := func() { err = next.write(in.r.disk, in.r.cfg.Dir, incidentName) }
 	in.startSideJob(sideWork, JobMaintenance, run, func(now core.Time) {
+		if wasDirty {
+			in.failure = err
+		}
 		response := Response{Result: cleared}
 		if err == nil {
 			in.file.acknowledge(cleared)

@@ -381,6 +381,18 @@ func TestIncident_IsReportedOnceUntilAcknowledged(t *testing.T) {
 	require.Len(t, b.status(0).Incidents, 1)
 }
 
+func TestIncident_AFileThatCannotBeWrittenIsReported(t *testing.T) {
+	b := newBench(t, 1)
+	b.nodes[0].disk = frozenNames{b.disks[0]}
+	b.nodes[0].incidents.record(b.now, Incident{Kind: IncidentWritesLost, Text: "lost"})
+	b.pass(3 * time.Second)
+	require.Contains(t, b.status(0).MaintenanceError, incidentName)
+
+	b.nodes[0].disk = b.disks[0]
+	b.pass(3 * time.Second)
+	require.Empty(t, b.status(0).MaintenanceError)
+}
+
 func TestIncident_DamageToTheFileIsSurvivedOrReported(t *testing.T) {
 	b := newBench(t, 1)
 	b.elect()
