@@ -122,6 +122,7 @@ func (n *Node) accept(i Instance, b Ballot, v Value) {
 		assertf("accepting in ballot %v, which is above the promised ballot %v", b, n.acceptor.promised)
 	}
 	assert(!b.Less(n.acceptor.promised), "no value is accepted in a ballot below the promise")
+	assert(!n.Obsolete(), "an obsolete node accepts no value")
 	assert(!n.acceptor.damage.silent(), "a voter in the first stage of a repair accepts no value")
 	e := acceptedEntry{ballot: b, value: v, position: n.log.lastPosition + 1}
 	switch old := n.acceptor.entry(i); {
@@ -348,8 +349,8 @@ func (n *Node) park(e Entry) {
 // unpark removes the buffered out-of-order entries whose predecessors have now arrived. It accepts
 // those of ballot b that are still needed and fit within the size limit, and discards the others.
 //
-// The node may have lost its vote since the entries arrived. For example, an obsolete node still
-// finishes the installation of a snapshot, and must not accept the entries that follow it.
+// The node may have lost its vote since the entries arrived, for example because it has learned that
+// its disk was rolled back.
 func (n *Node) unpark(b Ballot) {
 	if len(n.acceptor.parked) > 0 && !n.votes() {
 		n.acceptor.parked = nil

@@ -190,9 +190,6 @@ func (n *Node) repaired() bool {
 func (n *Node) onSalvaged(in Salvaged) {
 	d := &n.acceptor.damage
 	d.reading = false
-	if n.Obsolete() { // the read began earlier, but an obsolete node commits nothing
-		return
-	}
 	if len(in.Entries) == 0 && in.From == n.learner.commit+1 && in.From != d.unreadable {
 		d.unreadable = in.From
 		d.askAt = n.now

@@ -3,15 +3,7 @@ package core
 // onDeliver is the entry point for messages from other nodes. It verifies that the message is
 // addressed to this node and passes it to dispatch, which verifies the sender.
 func (n *Node) onDeliver(env *Envelope) {
-	if env.To != n.cfg.Self || int(env.From) >= len(n.cfg.Seats) || env.From == n.cfg.Self || env.Msg == nil {
-		n.countRefusal("wrong seat")
-		return
-	}
-	conflict := n.provesConflict(env)
-	if conflict {
-		n.onConflict(env)
-	}
-	if n.handleSuccession(env) || conflict {
+	if !n.screenMessage(env) {
 		return
 	}
 	n.noteArrival(env) // a removed name can be added again
@@ -36,6 +28,21 @@ func (n *Node) onDeliver(env *Envelope) {
 	// noteEpoch may send a Fetch to the sender. It must run after dispatch, or this message could
 	// be mistaken for the response to that Fetch.
 	n.noteEpoch(env)
+}
+
+// screenMessage examines a message for evidence that the cluster has ended, and responds to it if so. It reports
+// whether the message needs further processing.
+func (n *Node) screenMessage(env *Envelope) bool {
+	fromPeer := int(env.From) < len(n.cfg.Seats) && env.From != n.cfg.Self
+	if env.To != n.cfg.Self || !fromPeer || env.Msg == nil {
+		n.countRefusal("wrong seat")
+		return false
+	}
+	conflict := n.provesConflict(env)
+	if conflict {
+		n.onConflict(env)
+	}
+	return !n.handleSuccession(env) && !conflict
 }
 
 // dispatch verifies that the sender is allowed to send this kind of message, and calls the

@@ -380,6 +380,7 @@ func (n *Node) appendChosen(e *Entry) bool {
 
 // take commits the next instance, whose chosen entry e is in the log.
 func (n *Node) take(e *Entry) {
+	assert(!n.Obsolete(), "an obsolete node commits no entry")
 	assert(e.Instance == n.learner.commit+1, "chosen entries are committed in order")
 	assert(n.proposer.role != RoleMaster, "a master commits only instances whose votes it has counted")
 	n.noteChosen(e.Instance, e.Value)

@@ -103,6 +103,36 @@ func (n *Node) Step(now Time, in Input) *Effects {
 	}
 	n.now = now
 	n.effects.reset()
+	if n.Obsolete() {
+		n.onInputWhenObsolete(in)
+	} else {
+		n.onInput(in)
+	}
+	n.followMembership()
+	n.onTimers()
+	n.finish()
+	return &n.effects
+}
+
+// onInputWhenObsolete is the gate for a node whose cluster has ended (see succession.go). Such a node ignores
+// every input that is not listed here, so a new kind of input cannot make it vote or change its log.
+func (n *Node) onInputWhenObsolete(in Input) {
+	switch in := in.(type) {
+	case Deliver:
+		n.screenMessage(&in.Envelope)
+	case AddPeer, Mismatch, HasExtraUpdates: // these affect only its notices and its status
+		n.onRareInput(in)
+	case Propose, HandOver, Waive, ChangeMembers: // these need a response, and succeed only on a master
+		n.onInput(in)
+	case Durable, Applied, Installing, Rebuild: // these report what the host has already done
+		n.onInput(in)
+	case Installed: // the host could not interrupt the job that replaced the store
+		n.adoptSnapshot(in)
+	default:
+	}
+}
+
+func (n *Node) onInput(in Input) {
 	switch in := in.(type) {
 	case Deliver:
 		n.onDeliver(&in.Envelope)
@@ -120,10 +150,6 @@ func (n *Node) Step(now Time, in Input) *Effects {
 	default:
 		n.onRareInput(in)
 	}
-	n.followMembership()
-	n.onTimers()
-	n.finish()
-	return &n.effects
 }
 
 // onRareInput dispatches the infrequent inputs, such as admin requests and events that concern the
@@ -342,6 +368,7 @@ func (n *Node) checkRole() {
 	if role < RolePreCandidate {
 		return
 	}
+	assert(!n.Obsolete(), "an obsolete node neither campaigns nor leads")
 	assert(!n.Starting(), "a starting voter neither campaigns nor leads")
 	assert(!n.acceptor.damage.silent(), "a voter in the first stage of a repair neither campaigns nor leads")
 	assert(!n.learner.installing, "a node that installs a snapshot neither campaigns nor leads")

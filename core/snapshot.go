@@ -113,10 +113,20 @@ func (n *Node) onRebuild() {
 	}
 }
 
-// onInstalled records that the state machine has been durably replaced by a snapshot taken after
-// instance in.Through (spec: Install). Accepted entries above that instance are kept, because they
-// may be part of a quorum that has chosen a value.
+// onInstalled adopts a snapshot, and continues to catch up from there.
 func (n *Node) onInstalled(in Installed) {
+	if n.adoptSnapshot(in) {
+		n.noteAllAdopted()
+		n.unpark(n.acceptor.promised)
+	}
+	n.learner.fetchDeadline = n.now // a learner receives no heartbeats, so it must resume polling
+	n.fetchMore(n.learner.source)
+}
+
+// adoptSnapshot records that the state machine has been durably replaced by a snapshot taken after
+// instance in.Through (spec: Install). Accepted entries above that instance are kept, because they
+// may be part of a quorum that has chosen a value. It reports whether the commit index has advanced.
+func (n *Node) adoptSnapshot(in Installed) bool {
 	if n.proposer.role >= RolePreCandidate {
 		assertf("snapshot installed while the node has role %v", n.proposer.role)
 	}
@@ -147,12 +157,7 @@ func (n *Node) onInstalled(in Installed) {
 	}
 	n.saveHardState()
 	n.trace(Event{Action: ActInstall, Instance: in.Through})
-	if more {
-		n.noteAllAdopted()
-		n.unpark(n.acceptor.promised)
-	}
-	n.learner.fetchDeadline = n.now // a learner receives no heartbeats, so it must resume polling
-	n.fetchMore(n.learner.source)
+	return more
 }
 
 // relay passes a snapshot or forwarding message to the host.

@@ -16,8 +16,9 @@ import (
 //	becomes obsolete, durably
 //	Obsolete, to every old member that it reaches and to the successor
 //
-// An obsolete node never votes, leads or sends data again. Its host compares its log with the
-// recovery point, and either replaces it with an empty node or leaves it in this state.
+// An obsolete node never votes, leads or sends data again. Node.Step ignores most of its inputs, and the
+// host drops its other messages (see SentWhenObsolete). The host compares its log with the recovery point,
+// and either replaces it with an empty node or leaves it in this state.
 //
 // A recovery cannot be undone, so a delayed message about one is still true. The message counts
 // only if it contains the random IDs of the cluster and of the recipient's disk, and its sender was
@@ -37,6 +38,13 @@ func (*Obsolete) Kind() MessageKind { return KindObsolete }
 
 // ReportsConflict reports whether the sender has stopped because of a conflict, and knows no successor.
 func (m *Obsolete) ReportsConflict() bool { return m.HasExtraUpdates && m.Successor.IsZero() }
+
+// SentWhenObsolete reports whether an obsolete node may send messages of this kind, which only spread the news
+// that its cluster has ended. The host must drop all others, including those that were waiting for an fsync. A
+// late vote could otherwise complete a quorum for an update that the recovered cluster lacks.
+func (k MessageKind) SentWhenObsolete() bool {
+	return slices.Contains([]MessageKind{KindObsolete, KindProbe, KindIdentity, KindRemoval}, k)
+}
 
 // HasExtraUpdates informs an obsolete node that it may hold updates that the given successor lacks. The
 // node reports this to the members of that cluster.

@@ -87,6 +87,9 @@ func (f *feeder) start(now core.Time) {
 }
 
 func (f *feeder) startFeed(now core.Time, feed core.Feed) {
+	if !f.r.may(sendEntries) {
+		return
+	}
 	if feed.From < f.r.log.Stats().Base {
 		f.offerSnapshot(feed)
 		return

@@ -35,7 +35,7 @@ type succession struct {
 
 // comparisonState is the progress of a comparison. It goes from comparisonIdle to comparisonRunning
 // when a successor is known. From there it returns to comparisonIdle if the node holds more, and
-// otherwise reaches comparisonPassed. It starts again if a snapshot changes the node's state afterwards.
+// otherwise reaches comparisonPassed.
 type comparisonState uint8
 
 const (
@@ -45,22 +45,24 @@ const (
 )
 
 // tick reports the nodes that hold unmerged branches, and advances the comparison.
+//
+// The comparison waits while the store is being replaced, because a snapshot that could no longer be abandoned
+// may contain updates that the recovery did not keep.
 func (s *succession) tick(now core.Time) {
 	for _, e := range s.r.node.UnmergedNodes()[s.reported:] {
 		s.r.incidents.record(now, unmergedIncident(e))
 		s.reported++
 	}
-	if s.state == comparisonPassed && s.through != s.r.node.ChosenThrough() {
-		// The node has finished installing a snapshot, which may contain updates that the recovery did not keep.
-		s.state = comparisonIdle
+	g, a := s.r.node.Successor()
+	if g == nil || !s.r.may(compareHistories) {
+		return
 	}
-	if g, a := s.r.node.Successor(); s.state == comparisonIdle && g != nil && s.exceeded[g.Cluster] == "" {
+	if s.state == comparisonIdle && s.exceeded[g.Cluster] == "" {
 		s.startComparison(now, g.Cluster, a)
 	}
-	if s.state == comparisonRunning && !s.busy() {
-		s.compareNext(now)
-	}
+	s.compareNext(now)
 	if now >= s.due(now) {
+		assert(s.through == s.r.node.ChosenThrough(), "the comparison has covered every entry that is set aside")
 		s.r.reopen(now, Reopen{SetAside: true, Label: "before-" + s.successor.String(),
 			Reason: fmt.Sprintf("the cluster was recovered as %v, and this node holds no update beyond the recovery point %d", s.successor, s.ancestor.Through)})
 	}
@@ -68,13 +70,14 @@ func (s *succession) tick(now core.Time) {
 
 // due returns the time at which the node sets its files aside, or core.Never.
 func (s *succession) due(core.Time) core.Time {
-	if s.state != comparisonPassed {
+	if s.state != comparisonPassed || !s.r.may(compareHistories) {
 		return core.Never
 	}
 	return s.joinAt
 }
 
 func (s *succession) startComparison(now core.Time, successor core.Incarnation, a *core.Ancestor) {
+	assert(s.r.node.Obsolete(), "only an obsolete node has a successor")
 	s.successor = successor
 	s.ancestor = a
 	s.state = comparisonRunning

@@ -114,18 +114,60 @@ func TestSuccession_ElectionsAfterTheRecoveryPointDoNotKeepANodeOut(t *testing.T
 	b.until("an empty node", func() bool { return b.nodes[m].cfg.Core.Incarnation != disk })
 }
 
-func TestSuccession_ASnapshotThatArrivesAfterTheComparisonIsComparedToo(t *testing.T) {
+func TestSuccession_ASnapshotThatIsBeingInstalledIsComparedToo(t *testing.T) {
+	b := newTransferBench(t)
+	k := b.receiver
+	node := b.nodes[k]
+	b.hold[k] = true
+	for node.installer.phase != installFinishing {
+		b.runHeld(k, JobImport)
+		b.iterateWithout(JobImport, k, 1)
+	}
+	last := node.node.Commit()
+	b.kill(b.leader)
+	b.kill(b.follower)
+	b.announceRecovery(k, core.Recovery{Through: last + 1})
+	b.iterateWithout(JobImport, k, 3000)
+	require.False(t, node.Reopening())
+
+	b.hold[k] = false
+	b.pass(3 * time.Second)
+	require.Same(t, node, b.nodes[k])
+	require.Equal(t, WaitObsoleteUnmerged, b.status(k).Wait.Reason)
+}
+
+func TestSuccession_AnObsoleteNodeAbandonsItsTransfers(t *testing.T) {
+	for _, role := range []string{"receiver", "source"} {
+		t.Run(role, func(t *testing.T) {
+			b := newTransferBench(t)
+			b.importHalf()
+			k := map[string]int{"receiver": b.receiver, "source": b.follower}[role]
+			b.drops = func(env core.Envelope) bool { return env.Msg.Kind() == core.KindObsolete }
+			b.nodes[k].step(b.now, core.Mismatch{Feed: core.Feed{Envelope: core.Envelope{To: core.Seat(b.leader)}}})
+			require.True(t, b.nodes[k].node.Obsolete())
+			b.pass(100 * time.Millisecond)
+			status := b.status(k)
+			require.False(t, status.Install.Running)
+			require.Zero(t, status.Install.Entries)
+			require.Zero(t, status.Install.Done)
+			require.Zero(t, status.Exports)
+		})
+	}
+}
+
+func TestSuccession_AVoteThatWaitsForASyncIsNotSentByAnObsoleteNode(t *testing.T) {
 	b := newBench(t, 3)
 	m := b.elect()
-	k := (m + 1) % 3
+	f := (m + 1) % 3
 	last := b.submit(m, "a").Instance
 	b.idleFor(100)
-	node := b.nodes[k]
-	b.announceRecovery(k, core.Recovery{Through: last + 5, Skipped: []core.Instance{last + 3}})
-	node.succession.tick(b.now)
-	require.Equal(t, comparisonPassed, node.succession.state)
-
-	node.step(b.now, core.Installed{Through: last + 5, Setting: core.EncodeSetting(nil, node.node.Setting())})
-	node.succession.tick(b.now)
-	require.NotEqual(t, comparisonPassed, node.succession.state)
+	b.kill((m + 2) % 3)
+	b.drops = func(env core.Envelope) bool { return env.Msg.Kind() == core.KindObsolete }
+	b.hold[f] = true
+	b.nodes[m].Submit(Request{Update: []byte("late"), Tag: "late"})
+	b.until("a deferred vote", func() bool { return len(b.nodes[f].syncer.afterSync) > 0 })
+	b.announceRecovery(f, core.Recovery{Through: last})
+	b.hold[f] = false
+	b.pass(100 * time.Millisecond)
+	require.Equal(t, last, b.status(m).Commit)
 }
