@@ -130,11 +130,13 @@ func (j *InstallJob) carry() error {
 		if err == nil {
 			err = j.carryHoles(r.damage.holes)
 		}
-		if err == nil {
-			err = j.carryUnknown(r.damage) // the lookup may have found new damage in a segment that Open skipped
-		}
 		if err != nil {
 			return err
+		}
+		for _, u := range r.damage.sortedUnknown() { // the lookup may have scanned a segment that Open skipped
+			if err := j.carryUnknown(u, j.writeNewLoss); err != nil {
+				return err
+			}
 		}
 		if err := j.carryEntries(&r, &files); err != nil {
 			return err
@@ -160,7 +162,7 @@ func (j *InstallJob) carryHoles(all []hole) error {
 			continue
 		}
 		j.writtenHoles = append(j.writtenHoles, h)
-		if err := j.writeNotice(span{above: max(h.lostAbove, j.snapshot), through: h.through}.notice()); err != nil {
+		if err := j.writeNewLoss(span{above: max(h.lostAbove, j.snapshot), through: h.through}.notice()); err != nil {
 			return err
 		}
 	}
@@ -185,7 +187,7 @@ func (j *InstallJob) carryEntries(r *ReadJob, files *openFiles) error {
 			b, err = readBodyAt(files, loc)
 		}
 		if errors.Is(err, ErrDamaged) {
-			if err := j.writeNotice(core.Record{Kind: recordUnknown, Instance: loc.entry.instance, Ballot: loc.entry.ballot}); err != nil {
+			if err := j.carryUnknown(core.Unknown{Instance: loc.entry.instance, Ballot: loc.entry.ballot}, j.writeNewLoss); err != nil {
 				return err
 			}
 			continue
@@ -235,23 +237,45 @@ func (j *InstallJob) carryDamage(d *damage) error {
 			return err
 		}
 	}
-	return j.carryUnknown(d)
-}
-
-// carryUnknown records in the new segment each unreadable entry above the snapshot.
-func (j *InstallJob) carryUnknown(d *damage) error {
 	for _, u := range d.sortedUnknown() {
-		if u.Instance <= j.snapshot || slices.Contains(j.writtenUnknown, u) {
-			continue
-		}
-		j.writtenUnknown = append(j.writtenUnknown, u)
-		if err := j.writeNotice(core.Record{Kind: recordUnknown, Instance: u.Instance, Ballot: u.Ballot}); err != nil {
+		if err := j.carryUnknown(u, j.writeNotice); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+// carryUnknown passes the notice of an unreadable entry to write, unless the snapshot includes the entry or
+// the new segment already records its loss.
+func (j *InstallJob) carryUnknown(u core.Unknown, write func(core.Record) error) error {
+	if u.Instance <= j.snapshot || slices.Contains(j.writtenUnknown, u) {
+		return nil
+	}
+	j.writtenUnknown = append(j.writtenUnknown, u)
+	return write(core.Record{Kind: recordUnknown, Instance: u.Instance, Ballot: u.Ballot})
+}
+
+// writeNewLoss writes the notice of a loss that Open has not reported to the node.
+//
+// The next Open reports it like any other loss. Until then it is a hole, as if a read had found it, because the
+// node still has its undecided entries in memory and takes no steps to learn them again. If it counted as a
+// lost batch, every rewrite would wait for those steps forever. It is also left out of damageSum. The record
+// that ends the node's recovery from an earlier loss would otherwise erase this one too, and the node would
+// deny its vote after a restart.
+func (j *InstallJob) writeNewLoss(r core.Record) error {
+	if _, err := j.w.writeBatch([]core.Record{r}, j.stateSoFar()); err != nil {
+		return err
+	}
+	lost := span{above: r.Instance - 1, through: r.Instance}
+	if r.Kind == recordLostBatch {
+		lost = spanOfNotice(r.Instance, r.Ballot)
+	}
+	j.w.summary.include(lost.through) // keeps the notice until the checkpoints include the lost entries
+	j.damage.holes = append(j.damage.holes, hole{lost.above, lost.through, address{j.w.head.number, j.w.end}})
+	return nil
+}
+
+// writeNotice writes the notice of a loss that was known before the job started.
 func (j *InstallJob) writeNotice(r core.Record) error {
 	if _, err := j.w.writeBatch([]core.Record{r}, j.stateSoFar()); err != nil {
 		return err
@@ -274,6 +298,8 @@ func (j *InstallJob) writeNotice(r core.Record) error {
 // segments are unchanged, and the install may be retried. If a file was removed, it returns
 // ErrMissing, and if a sector is unreadable, ErrDamaged. The log must then be rewritten instead. Any
 // other error is permanent, sets Failed, and the caller must stop.
+//
+// Corrupt entries do not make the install fail. ReadDamage reports them afterwards.
 func (l *Log) FinishInstall(j *InstallJob) error {
 	if j != l.installing || !j.ran {
 		assertf("FinishInstall called with a job that is not in flight or has not run")
@@ -295,6 +321,10 @@ func (l *Log) FinishInstall(j *InstallJob) error {
 	if j.err != nil {
 		l.failed = true
 		return j.err
+	}
+	assert(j.damage.batchLost == j.oldLog.damage.batchLost, "only Open and the node's recovery change whether a batch is lost")
+	if len(j.damage.holes) > 0 {
+		l.readDamage = append(l.readDamage, fmt.Sprintf("entries above the snapshot at instance %d are unreadable", j.snapshot))
 	}
 	l.supersedeSegments(j)
 	return nil

@@ -245,3 +245,63 @@ func TestInstallWritesNoticesForDamageThatItFinds(t *testing.T) {
 	_, opened = mustOpen(t, d, o)
 	require.Equal(t, []core.Unknown{{Instance: 6, Ballot: core.Ballot{Round: 1, Member: 1}}}, opened.Restored.Unknown)
 }
+
+// withLostBatch returns a log of four undecided entries. The batch of the last one is corrupted while the log is open.
+func withLostBatch(t *testing.T) (*simdisk.Mem, *Log) {
+	d := simdisk.NewMem(0)
+	l, _ := mustOpen(t, d, options())
+	appendSync(t, l, 1, promised(1, 0), core.Record{Kind: core.RecordGenesis, Bytes: core.EncodeGenesis(nil, testGenesis())}, accepted(1, 1, "a"))
+	for i := 2; i <= 4; i++ {
+		appendSync(t, l, core.Position(i), promised(1, 0), accepted(i, 1, "b"))
+	}
+	require.NoError(t, d.Flip("log/001.tlog", 5*pageBytes+9, 1))
+	return d, l
+}
+
+func mustInstall(t *testing.T, l *Log, s core.Instance) {
+	j := l.NextInstall(s, nil)
+	j.Run()
+	require.NoError(t, l.FinishInstall(j))
+}
+
+func TestDamageThatAnInstallFindsIsRepairedFromMemory(t *testing.T) {
+	d, l := withLostBatch(t)
+	mustInstall(t, l, 2)
+	require.ErrorIs(t, l.ReadDamage(), ErrDamaged)
+
+	undecided := []core.Entry{entry(3, 1, "b"), entry(4, 1, "b")}
+	j := l.NextRewrite(2, nil, undecided)
+	j.Run()
+	_, err := l.FinishRewrite(j)
+	require.NoError(t, err)
+	require.NoError(t, l.Close())
+	_, opened := mustOpen(t, d, options())
+	require.Empty(t, opened.Restored.Unknown)
+	require.Equal(t, undecided, opened.Restored.Entries)
+}
+
+// The node writes that record for the damage that Open has reported, and knows nothing of any other.
+func TestAHealedRecordDoesNotEraseDamageThatAnInstallHasFound(t *testing.T) {
+	d, l := withLostBatch(t)
+	mustInstall(t, l, 2)
+	appendSync(t, l, 5, promised(1, 2), core.Record{Kind: core.RecordHealed, Instance: 2})
+	require.NoError(t, l.Close())
+	_, opened := mustOpen(t, d, options())
+	require.NotEmpty(t, opened.Restored.Unknown)
+}
+
+func TestNeitherAnInstallNorARewriteEndsTheReportOfALostBatch(t *testing.T) {
+	d, l := withLostBatch(t)
+	mustInstall(t, l, 2)
+	for snapshot := core.Instance(3); snapshot <= 5; snapshot++ {
+		require.NoError(t, l.Close())
+		var opened *Opened
+		l, opened = mustOpen(t, d, options())
+		require.NotEmpty(t, opened.Restored.Unknown)
+		mustInstall(t, l, snapshot)
+		j := l.NextRewrite(snapshot, nil, nil)
+		j.Run()
+		_, err := l.FinishRewrite(j)
+		require.ErrorIs(t, err, ErrDamaged)
+	}
+}

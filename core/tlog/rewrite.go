@@ -227,7 +227,8 @@ func (j *RewriteJob) entriesFrom(next core.Instance, held []core.Entry, files *o
 
 // FinishRewrite completes a job that has run, and returns the position up to which all appends are
 // durable. If it returns an error and Failed is false, the log is unchanged and the rewrite may be
-// tried again. The error is an *UnavailableError if a later checkpoint would help.
+// tried again. The error is an *UnavailableError if a later checkpoint would help. It wraps ErrDamaged if
+// the node must first learn the entries of a lost batch again, and ErrNoSpace if the disk is full.
 func (l *Log) FinishRewrite(j *RewriteJob) (durable core.Position, err error) {
 	in := &j.install
 	if !l.writerLent || !in.ran {
@@ -248,6 +249,7 @@ func (l *Log) FinishRewrite(j *RewriteJob) (durable core.Position, err error) {
 		l.failed = !errors.Is(in.err, disk.ErrNotExist) && !errors.As(in.err, new(*UnavailableError))
 		return l.durable, in.err
 	}
+	assert(!in.oldLog.damage.batchLost, "a rewrite never erases the record of votes that may be lost")
 	l.queue.drop(j.prefix)
 	l.durable = j.through
 	l.raiseBase(in.snapshot + 1)
