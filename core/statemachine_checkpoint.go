@@ -13,7 +13,9 @@ type Memtables interface {
 	// node and does not affect any digest.
 	//
 	// Freeze returns false if there is already an immutable memtable, or if the two most recent
-	// checkpoints already reflect the current state.
+	// checkpoints already reflect the current state and this process has written a checkpoint. The
+	// checkpoints of an earlier process do not allow the log to be shortened, so the repair of an idle
+	// node's log could otherwise never finish.
 	Freeze() bool
 	// Need returns an upper bound, in bytes, on the additional disk space that the running
 	// checkpoint and the next one may use.

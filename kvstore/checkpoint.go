@@ -117,7 +117,9 @@ func (s *Store) Freeze() bool {
 	if b.root == nil || b.immutable != nil || s.applyErr != nil {
 		return false
 	}
-	if newest, older := s.Checkpoints(); newest == s.applied && older == s.applied {
+	newest, older := s.Checkpoints()
+	inherited := s.owner.checkpointsDone == 0 && s.applied > 0
+	if newest == s.applied && older == s.applied && !inherited {
 		return false
 	}
 	s.freeze(false)

@@ -251,6 +251,9 @@ func TestCleanStop_LeavesNothingToReplay(t *testing.T) {
 	require.Equal(t, before, milestoneOf(t, s, nil))
 	require.True(t, s.Dirty())
 	require.Empty(t, s.Digests())
+	require.True(t, s.Freeze(), "the checkpoints are those of an earlier process")
+	settle(s)
+	require.False(t, s.Freeze())
 	require.False(t, New(Options{}).Freeze())
 }
 

@@ -33,6 +33,7 @@ type journal struct {
 	frozen    *kept
 	slots     [2]kept
 	imported  bool
+	wrote     bool // whether this process has written a checkpoint
 	full      bool // makes Full return true
 	spoil     bool // makes all further results and digests wrong
 	marks     []core.Digest
@@ -80,6 +81,7 @@ func slotName(k int) string { return fmt.Sprintf("state.%d", k) }
 
 // write puts a checkpoint into the older slot.
 func (j *journal) write(s kept) error {
+	j.wrote = true
 	k := s.Serial % 2
 	b, _ := json.Marshal(s)
 	f, err := j.d.Create("state.part")
@@ -193,7 +195,7 @@ func (j *journal) Full() bool {
 
 func (j *journal) Freeze() bool {
 	newest, older := j.Checkpoints()
-	if j.frozen != nil || newest == j.At && older == j.At {
+	if j.frozen != nil || newest == j.At && older == j.At && (j.wrote || j.At == 0) {
 		return false
 	}
 	dirty := j.dirty

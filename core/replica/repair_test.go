@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/core/tlog"
 )
 
@@ -98,19 +99,24 @@ func TestRepair_ARecordThatIsReadForAPeerIsRepaired(t *testing.T) {
 	}
 }
 
-func TestRepair_AnUnreadableEntryThatIsNotAppliedYetComesFromAPeer(t *testing.T) {
-	b := newBench(t, 3, uncached)
-	m := b.elect()
-	f := (m + 1) % 3
+// blockApply has the master m choose three updates, and corrupts the second one before the follower f applies it.
+func (b *bench) blockApply(m, f int) {
 	b.hold[f] = true
 	for _, update := range []string{"first", "damaged", "last"} {
 		b.nodes[m].Submit(Request{Update: []byte(update), Tag: update})
 		b.iterateWithout(JobApply, f, 300)
 	}
-	require.Equal(t, b.status(m).Commit, b.status(f).Commit)
+	require.Equal(b.t, b.status(m).Commit, b.status(f).Commit)
 	b.corruptRecord(f, "damaged")
 	b.hold[f] = false
 	b.until("the finding", func() bool { return b.nodes[f].repair.log.blocksApply })
+}
+
+func TestRepair_AnUnreadableEntryThatIsNotAppliedYetComesFromAPeer(t *testing.T) {
+	b := newBench(t, 3, uncached)
+	m := b.elect()
+	f := (m + 1) % 3
+	b.blockApply(m, f)
 	b.awaitUpdate(f, "last")
 	b.until("the repair", func() bool { return !b.nodes[f].repair.active() })
 	b.kill(f)
@@ -210,4 +216,108 @@ func TestSuccession_ANodeWithADamagedLogStaysObsoleteAndKeepsItsFiles(t *testing
 		}
 		require.Equal(t, restartFirst, !slices.Contains(b.sms[m].Updates, "damaged"))
 	}
+}
+
+// restartIdle restarts node k with both checkpoints at the applied instance. No entry is chosen afterwards.
+func (b *bench) restartIdle(k int) {
+	b.pass(1500 * time.Millisecond)
+	b.nodes[k].Collapse(1000, "collapse")
+	require.NoError(b.t, b.await("collapse").Err)
+	b.kill(k)
+	b.open(k)
+	b.pass(3 * time.Second)
+}
+
+func TestRepair_TheLogOfAnIdleNodeIsRepairedAfterARestart(t *testing.T) {
+	for name, checkpointsHelp := range map[string]bool{"with a checkpoint": true, "with a snapshot": false} {
+		t.Run(name, func(t *testing.T) {
+			b := newBench(t, 3, uncached)
+			m := b.elect()
+			f := (m + 1) % 3
+			b.submit(m, "damaged")
+			b.submit(m, "later")
+			b.restartIdle(f)
+			b.sms[f].wrote = !checkpointsHelp
+			b.corruptRecord(f, "damaged")
+			b.nodes[f].repair.noteLogError(b.now, tlog.ErrDamaged)
+			if !checkpointsHelp {
+				b.until("the escalation", func() bool { return b.status(f).Repair.NeedsSnapshot })
+				require.True(t, b.status(f).Repair.Log.Failing)
+			}
+			b.awaitLogRepair(f)
+			require.Equal(t, checkpointsHelp, b.status(f).Install.Done == 0)
+			require.False(t, b.status(f).Repair.Stuck)
+		})
+	}
+}
+
+func TestRepair_AStoreThatCannotBeRebuiltLocallyComesFromAPeer(t *testing.T) {
+	b := newBench(t, 3)
+	m := b.elect()
+	f := (m + 1) % 3
+	b.write(m, 0, 3)
+	b.nodes[f].repair.store.noteDamage(b.now, errors.New("damage"), false)
+	b.until("the escalation", func() bool { return b.status(f).Repair.Store.Failing })
+	b.until("the repair", func() bool { return !b.nodes[f].repair.active() })
+	require.EqualValues(t, 1, b.status(f).Install.Done)
+}
+
+func TestRepair_ANodeWithoutPeersReportsItsFailuresAndKeepsTrying(t *testing.T) {
+	b := newBench(t, 1)
+	m := b.elect()
+	b.write(m, 0, 3)
+	s := &b.nodes[m].repair.store
+	s.noteDamage(b.now, errors.New("damage"), false)
+	for range 2 {
+		b.until("the escalation", func() bool { return s.source == fromPeers })
+		require.True(t, b.status(m).Repair.Stuck)
+		require.True(t, b.status(m).Repair.Store.Failing)
+		b.until("a return to the node's own data", func() bool { return s.source != fromPeers })
+	}
+	require.NoError(t, b.submit(m, "still served").Err)
+}
+
+func TestRepair_WaitingForSpaceOrForPeersIsNoFailure(t *testing.T) {
+	b := newBench(t, 3)
+	r := b.nodes[b.elect()]
+	r.repair.log.noteDamage(b.now, tlog.ErrDamaged, false)
+	r.repair.store.noteDamage(b.now, errors.New("damage"), false)
+	for range persistentFailures {
+		r.repair.log.retryRewrite(b.now, disk.ErrFull)
+		r.repair.log.retryRewrite(b.now, tlog.ErrDamaged)
+		r.repair.log.retryRewrite(b.now, &tlog.UnavailableError{Instance: r.applier.applied + 1})
+		r.repair.store.replacementFailed(b.now, disk.ErrFull)
+		r.repair.store.replacementFailed(b.now, errStateInDoubt)
+	}
+	status := r.repair.status()
+	require.False(t, status.Failing())
+	require.False(t, status.NeedsSnapshot)
+
+	for range persistentFailures {
+		r.repair.log.retryRewrite(b.now, tlog.ErrForeign)
+	}
+	status = r.repair.status()
+	require.True(t, status.Stuck)
+	require.False(t, status.NeedsSnapshot, "no snapshot would make the directory writable")
+}
+
+// A reopen would discard the entries in memory, and no peer could send the unreadable one afterwards.
+func TestRepair_ANodeReopensItsLogOnlyOnceAPeerHasResponded(t *testing.T) {
+	b := newBench(t, 3, uncached)
+	m := b.elect()
+	f := (m + 1) % 3
+	b.blockApply(m, f)
+	b.drops = func(env core.Envelope) bool { return env.To == core.Seat(f) }
+	b.pass(2 * snapshotPatience * b.nodes[f].cfg.Core.LeasePeriod)
+	require.True(t, b.status(f).Repair.NeedsSnapshot)
+	require.Empty(t, b.reopens)
+
+	b.drops = func(env core.Envelope) bool {
+		if chunk, ok := env.Msg.(*core.SnapshotChunk); ok {
+			chunk.Gone = true
+		}
+		return false
+	}
+	b.awaitUpdate(f, "last")
+	require.Len(t, b.reopens, 1)
 }

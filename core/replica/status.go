@@ -175,7 +175,7 @@ type InstallStatus struct {
 	Entries, TotalEntries uint64
 }
 
-// persistentFailures is the number of failed attempts from which a snapshot transfer is reported as
+// persistentFailures is the number of failed attempts from which a snapshot transfer or a repair is reported as
 // failing. One or two failures are normal while a peer restarts.
 const persistentFailures = 3
 

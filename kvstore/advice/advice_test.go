@@ -107,6 +107,7 @@ func (b *table) addRepairs() {
 		repair replica.RepairStatus
 	}{
 		{"failed attempts", replica.RepairStatus{Log: damaged, Store: damaged}},
+		{"failing", replica.RepairStatus{Store: replica.FileStatus{Damage: "DAMAGE", Failure: "FAILURE", Failing: true}, Stuck: true}},
 		{"lost log", replica.RepairStatus{Log: lost}},
 		{"no peer", replica.RepairStatus{Store: damaged, NeedsSnapshot: true, Stuck: true}},
 		{"no intact peer", replica.RepairStatus{Store: lost, NeedsSnapshot: true, Stuck: true, Refusals: 2}},

@@ -43,10 +43,14 @@ func repairOutlook(node string, r *replica.RepairStatus) string {
 			"(arakoon backup create --store-file --node " +
 			node + " FILE --allow-stale), because stopping the node destroys its open files, and then " + next
 	}
+	failure := strings.Trim(r.Log.Failure+", "+r.Store.Failure, ", ")
 	switch {
+	case r.Stuck && r.Failing():
+		return "the attempts to repair it keep failing (" + failure + ")" + caution +
+			". Next: check the node's disk and the permissions of its directories. The node continues to try"
 	case !r.NeedsSnapshot:
 		text := "the node is repairing it from its own data"
-		if failure := strings.Trim(r.Log.Failure+", "+r.Store.Failure, ", "); failure != "" {
+		if failure != "" {
 			text += " (the last attempt failed: " + failure + ")"
 		}
 		return text + caution

@@ -39,7 +39,7 @@ type Health struct {
 	// is off. It is 0 if compaction is on or the history is small.
 	KeptHistory uint64 `json:"kept_history_bytes,omitempty"`
 	// Repair describes the damage that the running node is repairing, followed by the operator's next
-	// step if there is one. RepairStuck is true if no intact copy is available for the repair.
+	// step if there is one. RepairStuck is true if no intact copy is available for the repair, or if it keeps failing.
 	Repair      string `json:"repair,omitempty"`
 	RepairStuck bool   `json:"repair_stuck,omitempty"`
 	// TooLarge describes a recent request or response that did not fit in the node's memory.
