@@ -41,6 +41,12 @@
 // replaced while one is running. While a reopen is pending, only the activities that tickReopen calls
 // run, so an activity that holds requests of clients must also fail them in failAllRequests.
 //
+// # Permitted work
+//
+// An activity does not combine the flags of the others to decide whether it may act. It asks Replica.may,
+// which consults the table in lifecycle.go. Every job names its kind of work, and starting a forbidden one is a
+// failed assertion. After a fatal error, no activity runs at all.
+//
 // # Write path
 //
 //	Submit -> queue -> propose -> Node.Step -> Send: Accept to the peers
