@@ -321,3 +321,20 @@ func TestRepair_ANodeReopensItsLogOnlyOnceAPeerHasResponded(t *testing.T) {
 	b.awaitUpdate(f, "last")
 	require.Len(t, b.reopens, 1)
 }
+
+func TestRepair_ANodeThatAwaitsASnapshotFetchesItAfterLosingBothFiles(t *testing.T) {
+	b := newBench(t, 3, uncached)
+	m := b.elect()
+	f := (m + 1) % 3
+	b.submit(m, "gone")
+	b.submit(m, "later")
+	b.pass(1500 * time.Millisecond)
+	b.corruptRecord(f, "gone")
+	r := b.nodes[f]
+	r.repair.noteLogError(b.now, tlog.ErrMissing)
+	r.repair.store.noteDamage(b.now, errStoreLost, true)
+	r.halt(b.now)
+	b.nodes[m].Checkpoint("snapshot")
+	b.until("the repair", func() bool { return !r.repair.active() })
+	require.EqualValues(t, 1, b.status(f).Install.Done)
+}
