@@ -338,3 +338,21 @@ func TestRepair_ANodeThatAwaitsASnapshotFetchesItAfterLosingBothFiles(t *testing
 	b.until("the repair", func() bool { return !r.repair.active() })
 	require.EqualValues(t, 1, b.status(f).Install.Done)
 }
+
+// A replay of the log can take much longer than the time after which a skipped source is tried again.
+func TestRepair_ThePeersAreAskedAfterASlowAttemptHasFailed(t *testing.T) {
+	b := newBench(t, 3)
+	m := b.elect()
+	f := (m + 1) % 3
+	b.write(m, 0, 3)
+	r := b.nodes[f]
+	s := &r.repair.store
+	s.noteDamage(b.now, errors.New("damage"), false)
+	b.until("the skipping of the copy", func() bool { return s.source == fromLog })
+	s.retryAt = core.Never // stands for the running replay
+	b.pass(2 * snapshotPatience * r.cfg.Core.LeasePeriod)
+	s.retryAt = b.now
+	s.replacementFailed(b.now, tlog.ErrDamaged)
+	b.flush(f)
+	require.True(t, b.status(f).Install.Running)
+}
