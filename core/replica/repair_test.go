@@ -356,3 +356,17 @@ func TestRepair_ThePeersAreAskedAfterASlowAttemptHasFailed(t *testing.T) {
 	b.flush(f)
 	require.True(t, b.status(f).Install.Running)
 }
+
+func TestRepair_AStoreReturnsToItsOwnDataOnceTheLostLogIsWrittenAgain(t *testing.T) {
+	b := newBench(t, 1)
+	m := b.elect()
+	b.write(m, 0, 3)
+	p := &b.nodes[m].repair
+	p.noteLogError(b.now, tlog.ErrMissing)
+	p.log.retryRewrite(b.now, disk.ErrFull)
+	p.store.noteHalted(b.now, core.ErrStoreDamaged, false)
+	b.flush(m)
+	require.Equal(t, fromPeers, p.store.source)
+	b.awaitLogRepair(m)
+	b.until("an attempt with the node's own data", func() bool { return p.store.failure != "" })
+}
