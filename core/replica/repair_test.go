@@ -370,3 +370,27 @@ func TestRepair_AStoreReturnsToItsOwnDataOnceTheLostLogIsWrittenAgain(t *testing
 	b.awaitLogRepair(m)
 	b.until("an attempt with the node's own data", func() bool { return p.store.failure != "" })
 }
+
+// The lost log is not written again until the store is moved aside, so the move must not wait for the log.
+func TestRepair_ALostLogDoesNotKeepADivergedSnapshotInPlace(t *testing.T) {
+	b := newBench(t, 3)
+	m := b.elect()
+	f := (m + 1) % 3
+	b.write(m, 0, 3)
+	b.pass(1500 * time.Millisecond)
+	r := b.nodes[f]
+	r.Checkpoint("checkpoint")
+	b.await("checkpoint")
+	r.installer.logBase = b.status(f).Checkpoint
+	r.repair.noteLogError(b.now, tlog.ErrMissing)
+	r.divergence.resetLabel = "diverged"
+	b.awaitLogRepair(f)
+	require.Equal(t, []string{"diverged"}, b.sms[f].aside)
+	b.submit(m, "after")
+	b.nodes[m].Checkpoint("snapshot")
+	b.awaitUpdate(f, "after")
+	b.kill(f)
+	b.open(f)
+	b.awaitUpdate(f, "after")
+	require.Equal(t, core.VoteCounts, b.status(f).Vote)
+}
