@@ -321,3 +321,76 @@ func TestRepair_ANodeReopensItsLogOnlyOnceAPeerHasResponded(t *testing.T) {
 	b.awaitUpdate(f, "last")
 	require.Len(t, b.reopens, 1)
 }
+
+func TestRepair_ANodeThatAwaitsASnapshotFetchesItAfterLosingBothFiles(t *testing.T) {
+	b := newBench(t, 3, uncached)
+	m := b.elect()
+	f := (m + 1) % 3
+	b.submit(m, "gone")
+	b.submit(m, "later")
+	b.pass(1500 * time.Millisecond)
+	b.corruptRecord(f, "gone")
+	r := b.nodes[f]
+	r.repair.noteLogError(b.now, tlog.ErrMissing)
+	r.repair.store.noteDamage(b.now, errStoreLost, true)
+	r.halt(b.now)
+	b.nodes[m].Checkpoint("snapshot")
+	b.until("the repair", func() bool { return !r.repair.active() })
+	require.EqualValues(t, 1, b.status(f).Install.Done)
+}
+
+// A replay of the log can take much longer than the time after which a skipped source is tried again.
+func TestRepair_ThePeersAreAskedAfterASlowAttemptHasFailed(t *testing.T) {
+	b := newBench(t, 3)
+	m := b.elect()
+	f := (m + 1) % 3
+	b.write(m, 0, 3)
+	r := b.nodes[f]
+	s := &r.repair.store
+	s.noteDamage(b.now, errors.New("damage"), false)
+	b.until("the skipping of the copy", func() bool { return s.source == fromLog })
+	s.retryAt = core.Never // stands for the running replay
+	b.pass(2 * snapshotPatience * r.cfg.Core.LeasePeriod)
+	s.retryAt = b.now
+	s.replacementFailed(b.now, tlog.ErrDamaged)
+	b.flush(f)
+	require.True(t, b.status(f).Install.Running)
+}
+
+func TestRepair_AStoreReturnsToItsOwnDataOnceTheLostLogIsWrittenAgain(t *testing.T) {
+	b := newBench(t, 1)
+	m := b.elect()
+	b.write(m, 0, 3)
+	p := &b.nodes[m].repair
+	p.noteLogError(b.now, tlog.ErrMissing)
+	p.log.retryRewrite(b.now, disk.ErrFull)
+	p.store.noteHalted(b.now, core.ErrStoreDamaged, false)
+	b.flush(m)
+	require.Equal(t, fromPeers, p.store.source)
+	b.awaitLogRepair(m)
+	b.until("an attempt with the node's own data", func() bool { return p.store.failure != "" })
+}
+
+// The lost log is not written again until the store is moved aside, so the move must not wait for the log.
+func TestRepair_ALostLogDoesNotKeepADivergedSnapshotInPlace(t *testing.T) {
+	b := newBench(t, 3)
+	m := b.elect()
+	f := (m + 1) % 3
+	b.write(m, 0, 3)
+	b.pass(1500 * time.Millisecond)
+	r := b.nodes[f]
+	r.Checkpoint("checkpoint")
+	b.await("checkpoint")
+	r.installer.logBase = b.status(f).Checkpoint
+	r.repair.noteLogError(b.now, tlog.ErrMissing)
+	r.divergence.resetLabel = "diverged"
+	b.awaitLogRepair(f)
+	require.Equal(t, []string{"diverged"}, b.sms[f].aside)
+	b.submit(m, "after")
+	b.nodes[m].Checkpoint("snapshot")
+	b.awaitUpdate(f, "after")
+	b.kill(f)
+	b.open(f)
+	b.awaitUpdate(f, "after")
+	require.Equal(t, core.VoteCounts, b.status(f).Vote)
+}
