@@ -50,13 +50,14 @@ func (n *Node) probeForRollback() {
 // at the next start.
 //
 // The disk image may predate the member ID under which the acknowledgements were made. That newer
-// ID is voided too. Otherwise the node would resume voting under it after catching up.
+// ID is voided too. Otherwise the node would resume voting under it after catching up. An ID that
+// would mark the node as obsolete belongs to no voter, and is ignored.
 func (n *Node) checkForRollback(from Seat, m *Identity) {
 	if n.identity.member != 0 && m.ProcessID == n.cfg.ProcessID {
 		n.identity.probeReplies = n.identity.probeReplies.With(from)
 	}
 	id := cmp.Or(m.AckedBy, n.identity.member)
-	if id < n.identity.member || id <= n.acceptor.voidID {
+	if id < n.identity.member || id <= n.acceptor.voidID || id.MarksObsolete() {
 		return
 	}
 	// Entries lost to corruption are not evidence of a rollback. In that case the log still records

@@ -110,3 +110,13 @@ func TestRollback_ADiskThatIsRolledBack(t *testing.T) {
 	c.elect()
 	require.Equal(t, VoteForgotten, h.node.Vote())
 }
+
+// No voter has a member ID that marks a node as obsolete, so only a forged response can name one.
+func TestRollback_NeverMakesANodeObsolete(t *testing.T) {
+	for _, id := range []MemberID{replacedID, conflictID} {
+		s := newSolo(t, Restored{})
+		s.hear(1, &Identity{Genesis: s.g, Adopted: 0b111, Acked: Acknowledged{Through: 9}, AckedBy: id})
+		require.Equal(t, VoteCounts, s.n.Vote())
+		require.Empty(t, s.eff.Append)
+	}
+}
