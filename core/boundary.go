@@ -112,11 +112,14 @@ func (n *Node) acceptsNoops(commit Instance) bool {
 // It must run in the same Step, so that the master's lease is revoked before the new commit index
 // is sent to any peer. Otherwise the new voters could elect a master and commit updates while the
 // old master still served reads (TLA+ model SWMUT_lease).
+//
+// A faulty peer can alter the voters within an epoch, through a snapshot or the first membership
+// entry. That ends the ballot too, because this node's role may depend on a member ID that it has lost.
 func (n *Node) followMembership() {
 	n.settleSetting()
 	switch m := &n.locality.setting.Members; {
 	case n.identity.genesis == nil:
-	case m.Epoch != n.members.Epoch:
+	case m.Epoch != n.members.Epoch, m.Instance != n.members.Instance && !m.sameVoters(n.members.Membership):
 		n.crossBoundary()
 	case m.Instance != n.members.Instance:
 		n.seatMembers()

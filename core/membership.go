@@ -110,6 +110,14 @@ func (m Membership) Datacentres() []string {
 	return slices.Compact(names)
 }
 
+// sameVoters reports whether m and other have voters with the same names, member IDs and disks.
+func (m Membership) sameVoters(other Membership) bool {
+	return len(m.Voters) == len(other.Voters) && !slices.ContainsFunc(m.Voters, func(v Member) bool {
+		w := other.Voter(v.Name)
+		return w == nil || w.ID != v.ID || w.Incarnation != v.Incarnation
+	})
+}
+
 // dueAt reports whether the change is in force at instance i.
 func (c *Change) dueAt(i Instance) bool { return c.From != 0 && i >= c.From }
 
@@ -328,8 +336,8 @@ func (d *decoder) member() Member {
 	return m
 }
 
-// wellFormed reports whether m is valid. It must have at least one voter, unique names, valid
-// member IDs, and stay within the size limits. Joining, if set, must name a learner.
+// wellFormed reports whether m is valid. It must have at least one voter, unique names, valid and
+// unique member IDs, and stay within the size limits. Joining, if set, must name a learner.
 func (m Membership) wellFormed() bool {
 	all := slices.Concat(m.Voters, m.Learners)
 	names := namesOf(all)
@@ -338,8 +346,14 @@ func (m Membership) wellFormed() bool {
 		strictlyAscending(names) &&
 		!slices.ContainsFunc(m.Reservations, func(r Member) bool { return r.EtcdID == 0 }) &&
 		!slices.ContainsFunc(all, func(v Member) bool { return !v.wellFormed() }) &&
-		!slices.ContainsFunc(m.Voters, func(v Member) bool { return v.ID == 0 || v.ID > m.LastID }) &&
+		!slices.ContainsFunc(m.Voters, m.hasInvalidID) &&
 		(m.Joining == "" || findMember(m.Learners, m.Joining) != nil)
+}
+
+// hasInvalidID reports whether the member ID of the voter v was never assigned, or belongs to another voter too.
+func (m Membership) hasInvalidID(v Member) bool {
+	shared := slices.ContainsFunc(m.Voters, func(w Member) bool { return w.ID == v.ID && w.Name != v.Name })
+	return v.ID == 0 || v.ID > m.LastID || shared
 }
 
 func (m Member) wellFormed() bool {

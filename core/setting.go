@@ -121,12 +121,19 @@ func (s Setting) advancedTo(i Instance) Setting {
 // withMembers returns the setting that results from applying the membership m, chosen at instance
 // i. m is ignored unless it was derived from the current membership and no change of voters is
 // pending. This ensures that changes take effect one at a time.
+//
+// m is also ignored if it names another cluster or alters the voters without a Change, which only a
+// faulty peer can propose. The first membership entry cannot be checked in this way, because a Setting
+// does not contain the genesis (see followMembership).
 func (s Setting) withMembers(i, base Instance, m Membership) Setting {
 	if i <= s.Instance {
 		return s
 	}
 	s = s.advancedTo(i)
 	derived := base == s.Members.Instance && m.Epoch == s.Members.Epoch
+	if s.Members.Instance != 0 {
+		derived = derived && m.Cluster == s.Members.Cluster && m.sameVoters(s.Members)
+	}
 	if derived && s.Members.Change.From == 0 && m.Instance == i {
 		s.Members = m
 	}
