@@ -206,7 +206,8 @@ var expects = map[MessageKind]Role{
 
 // fitsRoleAndBallot reports whether the message is relevant in this node's current role and has a
 // ballot with the correct owner. The ballot of a request must belong to the sender, and that of a
-// response to this node.
+// response to this node. No ballot belongs to both, even if a forged change of voters has given this
+// node the member ID of the departed voter.
 func (n *Node) fitsRoleAndBallot(env *Envelope) bool {
 	if role, limited := expects[env.Msg.Kind()]; limited && role != n.proposer.role {
 		return false // delayed responses are normal after a change of role
@@ -215,7 +216,7 @@ func (n *Node) fitsRoleAndBallot(env *Envelope) bool {
 	switch {
 	case b.IsZero():
 		return true
-	case mine && b.Member != n.identity.member, !mine && b.Member != n.senderID(env):
+	case mine != (b.Member == n.identity.member), !mine && b.Member != n.senderID(env):
 		n.countRefusal("ballot of somebody else")
 		return false
 	default:

@@ -83,3 +83,24 @@ func TestBoundary_VotersThatChangeWithinAnEpochEndTheBallot(t *testing.T) {
 		})
 	}
 }
+
+// A forged change can give this node the member ID of the voter that it removes.
+func TestTimeoutNow_InTheRecipientsOwnBallotIsRefused(t *testing.T) {
+	m := membersAt(1)
+	m.Change = Change{From: 2, Removed: "n2", Added: Member{Name: "n0", ID: 3, Incarnation: Incarnation{1}}}
+	s := newSolo(t, Restored{})
+	s.hear(1, &Entries{Commit: 1, Entries: []Entry{{1, b1, MembersValue(0, m)}}})
+	hear := func(from Seat, msg Message) {
+		env := s.from(from, msg)
+		env.Epoch = 2
+		s.step(Deliver{env})
+	}
+	b := sent[*PreVote](s.wait(10 * testLease).Send).B
+	hear(1, &PreVoteGranted{B: b})
+	s.synced()
+	hear(1, &Promise{B: b, From: 2, Commit: 1})
+
+	hear(2, &TimeoutNow{B: b, Commit: 2})
+	require.Equal(t, RoleMaster, s.n.Role())
+	require.Equal(t, Instance(1), s.n.Commit())
+}
