@@ -57,6 +57,7 @@ func FuzzJSONReader(f *testing.F) {
 		{put, 0, ` {"key":"aw==", "value":"dg", "lease":"7", "prev_kv":true} and the rest`},
 		{put, 0, `{"unknown":["}\"\\", {"a":null}, -1.5e3, "\u00e9é"], "ignoreValue":false}`},
 		{put, 0, `{"unknown":"\"}","key":"aw=="}`},
+		{put, 0, `{"unknown":[1.5e, 2],"key":"aw=="}`},
 		{put, 0, `{"key":"aw==","key":"aw=="}`},
 		{put, 0, `{"key":"aw==`},
 		{put, 0, `[{"key":"aw=="}]`},

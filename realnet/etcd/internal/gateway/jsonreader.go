@@ -344,7 +344,8 @@ func (r *jsonRequest) decode(m proto.Message) error {
 	if err := r.reserve(etcdlimits.JSONCopies*int64(cap(r.text)) + r.scanner.structure); err != nil {
 		return err
 	}
-	if err := jsonInput.Unmarshal(r.text, m); err != nil {
+	// protojson accepts a number with an empty exponent, which is not JSON and which etcd refuses.
+	if err := jsonInput.Unmarshal(r.text, m); err != nil || !json.Valid(r.text) {
 		return r.malformed(err)
 	}
 	size := proto.Size(m)
@@ -360,8 +361,8 @@ func (r *jsonRequest) decode(m proto.Message) error {
 	return nil
 }
 
-// malformed returns etcd's error for a request that protojson has rejected with err. etcd checks the
-// syntax with package json first.
+// malformed returns etcd's error for a request that has a syntax error, or that protojson has rejected
+// with err. etcd checks the syntax with package json first.
 func (r *jsonRequest) malformed(err error) error {
 	if syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(r.text, new(struct{}))); ok {
 		err = syntax
