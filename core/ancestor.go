@@ -139,10 +139,11 @@ func (r *Recovery) Found() (*Genesis, []byte, error) {
 		old = r.Genesis.Membership()
 	}
 	old = old.withChange(old.Change)
+	original := old
 	if len(r.Voters) > 0 {
 		old = Membership{Voters: r.Voters, Learners: r.Learners, LastID: old.LastID}
 	}
-	m := r.membership(old)
+	m := r.membership(old, original)
 	g := r.genesis(old, m.Voters[0], s.Lineage)
 	if err := g.validate(); err != nil {
 		return nil, nil, err
@@ -162,20 +163,36 @@ func (r *Recovery) Found() (*Genesis, []byte, error) {
 	return g, EncodeSetting(nil, s), nil
 }
 
-// membership returns the first membership of the new cluster.
-func (r *Recovery) membership(old Membership) Membership {
+// listedID returns the Member.EtcdID of the named member in the new cluster. The members of a clone get new IDs, so
+// that a request for the original cluster cannot remove one of them.
+func (r *Recovery) listedID(name string, original Membership) uint64 {
+	given := Membership{Voters: r.Voters, Learners: r.Learners}.Find(name)
+	switch before := original.Find(name); {
+	case given != nil && given.EtcdID != 0:
+		return given.EtcdID
+	case before != nil && !r.Clone:
+		return before.EtcdID
+	default:
+		return newListedID(r.Cluster, 0, name)
+	}
+}
+
+// membership returns the first membership of the new cluster. old lists its members, and original is the last
+// membership of the old cluster.
+func (r *Recovery) membership(old, original Membership) Membership {
 	survivor := r.Survivor
 	survivor.ID = old.LastID + 1
+	survivor.EtcdID = cmp.Or(survivor.EtcdID, r.listedID(survivor.Name, original))
 	if before := old.Find(survivor.Name); before != nil {
 		survivor.Datacentre = cmp.Or(survivor.Datacentre, before.Datacentre)
-		survivor.EtcdID = cmp.Or(survivor.EtcdID, before.EtcdID)
 	}
 	m := Membership{Cluster: r.Cluster, Instance: r.Start, Voters: []Member{survivor}, LastID: survivor.ID}
 	for _, v := range withoutMember(slices.Concat(old.Voters, old.Learners), survivor.Name) {
 		learner := Member{Name: v.Name, Datacentre: v.Datacentre, Witness: v.Witness,
-			EtcdID: v.EtcdID, WantsVote: v.WantsVote}
+			EtcdID: r.listedID(v.Name, original), WantsVote: v.WantsVote}
 		if !r.Clone || len(r.Voters) > 0 {
 			learner.Address = v.Address
+			learner.Former = v.Former
 		}
 		m.Learners = withMember(m.Learners, learner)
 	}

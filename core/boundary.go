@@ -31,7 +31,8 @@ type members struct {
 	resumedBallot Ballot // ballot in which the master seeks re-election after a change of voters
 	reportAt      Time   // when to send the next progress report to the master
 	removal       removalNotice
-	replies       []MemberReply // last responses to the most recent calls, oldest first
+	calls         []memberCall // the most recent calls, oldest first
+	heldID        uint64       // see Envelope.HeldID
 }
 
 // Membership returns the membership as of this node's commit index. It returns the zero Membership

@@ -156,8 +156,8 @@ func (n *Node) provesConflict(env *Envelope) bool {
 func (n *Node) onConflict(env *Envelope) {
 	n.countRefusal(RefusedConflict)
 	switch {
-	case n.hasLeft(env.From, env.FromInc):
-		n.sendRemoval(env)
+	case n.hasLeft(env.From, env.FromInc), n.fromRemovedDisk(env):
+		n.sendRemoval(env, false)
 	case env.ToInc != n.cfg.Incarnation:
 		n.replyWithIdentity(env)
 	default:

@@ -56,6 +56,9 @@ func AppendEnvelope(dst []byte, e *Envelope) []byte {
 	if e.Version >= trailerSince {
 		dst = appendTrailer(dst, e)
 	}
+	if e.Version >= placesSince {
+		dst = appendPlaceTrailer(dst, e)
+	}
 	return dst
 }
 
@@ -117,6 +120,35 @@ func (d *decoder) trailer(e *Envelope) {
 	}
 }
 
+// appendPlaceTrailer appends the fields that protocol version 9 has added after the trailer.
+func appendPlaceTrailer(dst []byte, e *Envelope) []byte {
+	dst = appendUint64(dst, e.HeldID)
+	switch m := e.Msg.(type) {
+	case *Removal:
+		return le.AppendBool(dst, m.Unadmitted)
+	case *MemberCall:
+		return le.AppendBool(appendBallot(dst, m.Ballot), m.Inherited)
+	case *MemberReply:
+		return appendBallot(dst, m.Ballot)
+	default:
+		return dst
+	}
+}
+
+func (d *decoder) placeTrailer(e *Envelope) {
+	e.HeldID = d.U64()
+	switch m := e.Msg.(type) {
+	case *Removal:
+		m.Unadmitted = d.Bool()
+	case *MemberCall:
+		m.Ballot = d.ballot()
+		m.Inherited = d.Bool()
+	case *MemberReply:
+		m.Ballot = d.ballot()
+	default:
+	}
+}
+
 // DecodeEnvelope decodes a single envelope that occupies all of b. The values in the result alias
 // b, so b must not be modified afterwards. DecodeEnvelope is safe to use on untrusted input. It
 // never panics, and allocates at most a small multiple of len(b).
@@ -144,6 +176,9 @@ func DecodeEnvelope(b []byte) (Envelope, error) {
 	e.Msg = decodeMessage(&d, kind)
 	if version >= trailerSince {
 		d.trailer(&e)
+	}
+	if version >= placesSince {
+		d.placeTrailer(&e)
 	}
 	if e.Msg == nil || !d.Done() || !e.Functions.wellFormed() {
 		return Envelope{}, fmt.Errorf("%w: kind %d, %d bytes", ErrEnvelope, kind, len(b))

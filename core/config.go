@@ -51,6 +51,11 @@ type Config struct {
 	// ExplicitBootstrap prevents this node from taking part in bootstrapping a new cluster until it
 	// gets the input AllowBootstrap. The node can still join an existing cluster.
 	ExplicitBootstrap bool
+	// ListenFirst is how long this node waits for calls before it bootstraps (see solitary.go).
+	ListenFirst time.Duration
+	// AdmitByAddress selects etcd's rules for joining. A disk that the membership does not record is then
+	// admitted only at the address of a member, and a removed disk is never admitted again (see places.go).
+	AdmitByAddress bool
 	// LeasePeriod is the length of the lease that this node requests as master. It determines how
 	// soon a failed master is replaced. The nodes of a cluster may use different periods.
 	LeasePeriod time.Duration
@@ -100,8 +105,8 @@ type Config struct {
 	// Functions is the set of user functions that this node's state machine provides. It may
 	// contain at most MaxFunctions functions.
 	Functions FunctionSet
-	// SameEndpoint reports whether two addresses lead to the same node. It must depend only on its arguments, and
-	// return false if one is empty. If it is nil, the addresses are compared as text.
+	// SameEndpoint reports whether two addresses lead to the same node. It must depend only on its arguments.
+	// If it is nil, the addresses are compared as text.
 	SameEndpoint func(a, b string) bool
 }
 

@@ -8,8 +8,8 @@ func (n *Node) onDeliver(env *Envelope) {
 	}
 	n.noteArrival(env) // a removed name can be added again
 	// A removed node can forge every field except its name, so nothing below may see a refused message.
-	if n.refusesRemoved(env) {
-		n.refuseRemoved(env)
+	if n.refusesOutsider(env) {
+		n.refuseOutsider(env)
 		return
 	}
 	if n.contradictsLog(env) {
@@ -337,6 +337,7 @@ func (n *Node) onMemberMessage(env *Envelope) {
 // envelope wraps msg in an Envelope addressed to the given peer.
 func (n *Node) envelope(to Seat, msg Message) Envelope {
 	env := Envelope{From: n.cfg.Self, To: to, Cluster: n.Cluster(), FromInc: n.cfg.Incarnation, ToInc: n.addressee(to, msg), Epoch: n.members.Epoch, Msg: msg}
+	env.HeldID = n.members.heldID
 	env.Branch = n.Branch()
 	if msg != nil {
 		env.Branch = env.Branch.forKind(msg.Kind())

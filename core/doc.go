@@ -106,7 +106,9 @@
 //	reservation.go, member_calls.go         adding a node by its address, and requests to any node
 //	obstacle.go                             the reasons for refusing or delaying such a change
 //	relocation.go                           copies of a cluster, and moves of all machines
-//	removal.go                              refusing a node that was removed
+//	places.go                               which disk may act under a member's name
+//	removal.go                              refusing a node that was removed or is not admitted
+//	solitary.go                             a node that lists only itself, and the cluster that calls it
 //	setting.go, locality.go                 datacentre-aware quorums and waivers
 //	version.go, functions.go                clusters whose nodes run different binaries
 //

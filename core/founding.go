@@ -15,7 +15,8 @@ import "slices"
 // two successors that exchange a message. Nothing stops a clone, which has no ancestor.
 
 // ServeAlone is an operator's statement that the voters for which the survivor waits are gone. It lasts until
-// the process ends, but the wait never returns once the node has been master.
+// the process ends, but the wait never returns once the node has been master. It also overrides the rules of
+// solitary.go for good.
 type ServeAlone struct{}
 
 func (ServeAlone) isInput() {}
@@ -95,7 +96,7 @@ func (n *Node) contactFormerMembers() {
 func (n *Node) inviteFormerMember(env *Envelope) {
 	m, ok := env.Msg.(*Identity)
 	empty := ok && m.Genesis == nil
-	if !empty || !n.hasAncestors() || n.Obsolete() {
+	if !empty || !n.hasAncestors() || n.Obsolete() || n.fromWrongAddress(env) {
 		return
 	}
 	if findMember(n.members.Learners, n.NameOf(env.From)) != nil {

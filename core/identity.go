@@ -201,7 +201,9 @@ func (n *Node) tickIdentity() {
 
 func (n *Node) probeAll() {
 	for seat := range Seat(len(n.cfg.Seats)) {
-		if seat != n.cfg.Self && (!n.cfg.Seats[seat].Learner || n.identity.voters.Has(seat)) {
+		// The only peers of a node that lists only itself are those that have called it.
+		mayHaveGenesis := !n.cfg.Seats[seat].Learner || n.identity.voters.Has(seat) || n.listsOnlyItself()
+		if seat != n.cfg.Self && mayHaveGenesis {
 			n.send(seat, &Probe{ProcessID: n.cfg.ProcessID})
 		}
 	}
@@ -269,7 +271,7 @@ func (n *Node) onIdentity(env *Envelope, m *Identity) {
 		}
 		n.checkForRollback(env.From, &checked)
 	case m.Blank && n.identity.genesis == nil && int(env.From) < len(n.identity.blankIncarnations):
-		n.noteBlank(env.From, env.FromInc, m.Voters)
+		n.noteBlank(env, m.Voters)
 	}
 }
 
@@ -279,13 +281,20 @@ func (n *Node) onIdentity(env *Envelope, m *Identity) {
 // The report must be addressed to this node's current disk (see addressedToThisDisk). A delayed
 // report to an earlier disk may come from a voter that has since joined a cluster. Counting it
 // could create a second cluster with a conflicting log (TLA+ model IDMUT_staleblank).
-func (n *Node) noteBlank(from Seat, inc Incarnation, voters uint64) {
+//
+// With etcd's rules, the voter must also advertise the configured address. Another new cluster may use the same names.
+func (n *Node) noteBlank(env *Envelope, voters uint64) {
+	from := env.From
+	if n.cfg.AdmitByAddress && !n.cfg.sameEndpoint(n.cfg.Seats[from].Address, env.Address) {
+		n.countRefusal(RefusedAddress)
+		return
+	}
 	if voters != n.voterHash() {
 		n.countRefusal("another list of voters in a peer's configuration")
 		return
 	}
 	n.identity.blanks = n.identity.blanks.With(from)
-	n.identity.blankIncarnations[from] = inc
+	n.identity.blankIncarnations[from] = env.FromInc
 	n.tryGenesis()
 }
 
@@ -298,6 +307,9 @@ func (n *Node) noteBlank(from Seat, inc Incarnation, voters uint64) {
 func (n *Node) tryGenesis() {
 	want := n.cfg.voters() &^ n.identity.bootstrapWithout
 	if !n.MayBootstrap() || !want.Has(n.cfg.Self) || want&(1<<n.cfg.Self-1) != 0 {
+		return
+	}
+	if listening, _ := n.Listening(); listening {
 		return
 	}
 	if 2*want.Len() <= n.cfg.voters().Len() {

@@ -51,6 +51,10 @@ type peer struct {
 	// removalDueAt is the earliest time at which the peer is sent another Removal, or 0 if the peer
 	// has never been refused as a removed node.
 	removalDueAt Time
+	// calledFrom is the address of a peer through which this node may join or catch up although it knows no
+	// usable address for it, or empty. See Called.
+	calledFrom  string
+	removedDisk Incarnation // the last removed disk that has called under the peer's name, or zero
 }
 
 // minFetchTimeout is the minimum time to wait for the response to a Fetch. The timeout grows when

@@ -43,7 +43,7 @@ const (
 	// MemberOpAddLearner adds a learner that is not promoted automatically.
 	MemberOpAddLearner
 	// MemberOpPromote makes a learner a voter. It can also return the vote to a node's original
-	// disk after a replacement disk has taken it over.
+	// disk after a replacement disk has taken it over, and admit a removed disk again (see readmissibleDisk).
 	MemberOpPromote
 	// MemberOpReplace is like MemberOpAdd, but removes the voter named by MemberRequest.Old in the
 	// same change.
@@ -53,7 +53,7 @@ const (
 	// MemberOpReserve adds the node that will arrive from Node.Address. It is promoted if Node.WantsVote is set.
 	// The operation needs MemberRequest.Call, and so does MemberOpMove.
 	MemberOpReserve
-	// MemberOpMove changes the address of a reservation to Node.Address.
+	// MemberOpMove changes the address of a member or a reservation to Node.Address.
 	MemberOpMove
 )
 
@@ -91,7 +91,27 @@ func (n *Node) onChangeMembers(in ChangeMembers) {
 		n.reportOutcome(in.RequestID, n.advanceMemberCall(in.Request))
 		return
 	}
-	n.reportOutcome(in.RequestID, n.advanceMemberRequest(in.Request))
+	first := in.Request
+	first.Repeated = false
+	if !in.Request.Repeated {
+		n.proposer.promotions.begun = first
+	}
+	inherited := first != n.proposer.promotions.begun
+	n.reportOutcome(in.RequestID, n.decideMemberRequest(in.Request, inherited))
+}
+
+// decideMemberRequest is like advanceMemberRequest, but a refusal is final. inherited is true if an earlier master
+// may have received the request.
+//
+// That master may have proposed the change without reaching a majority, and a later one could still find and
+// choose it. This master therefore first commits a membership of its own, which voids such a proposal (see MembersValue).
+func (n *Node) decideMemberRequest(o MemberRequest, inherited bool) Outcome {
+	outcome := n.advanceMemberRequest(o)
+	mayBeProposed := inherited && o.wellFormed() && n.members.Instance < n.proposer.barrier
+	if outcome.Reason == ReasonRefused && mayBeProposed {
+		return n.proposeRequested(n.members.Membership)
+	}
+	return outcome
 }
 
 // advanceMemberRequest performs the next step of a membership request and returns its current
@@ -117,6 +137,10 @@ func (n *Node) advanceMemberRequest(o MemberRequest) Outcome {
 		return n.advanceListedRequest(o)
 	case o.Op == MemberOpRemove:
 		return n.remove(o)
+	case o.Op == MemberOpPromote && !n.readmissibleDisk(o.Node.Name).IsZero():
+		member := *n.members.Find(o.Node.Name)
+		member.Admitted = n.readmissibleDisk(member.Name)
+		return n.proposeRequested(n.members.withUpdated(member))
 	case n.members.Voter(o.Node.Name) != nil:
 		return n.addExistingVoter(o)
 	default:
@@ -130,7 +154,7 @@ func (n *Node) refusedOneAtATime() Outcome {
 
 func (n *Node) remove(o MemberRequest) Outcome {
 	name := o.Node.Name
-	m := n.members.withRetired(removedName(name), true)
+	m := n.withRemoval(n.members.Membership, name)
 	switch {
 	case m.hasReservation(name):
 		return n.proposeRequested(n.members.withoutReservation(name))
@@ -199,7 +223,8 @@ func (n *Node) addLearner(o MemberRequest) Outcome {
 	case o.Op == MemberOpPromote && !known && o.Node.Address == "" && n.SeatOf(name) == NoSeat:
 		return refusedBy(Obstacle{Kind: ObstaclePromoteUnknown, Node: name})
 	case !known:
-		m.Learners = withMember(m.Learners, Member{Name: name, Datacentre: o.Node.Datacentre, Witness: o.Node.Witness, Address: o.Node.Address})
+		added := Member{Name: name, Datacentre: o.Node.Datacentre, Witness: o.Node.Witness, Address: o.Node.Address}
+		m.Learners = withMember(m.Learners, n.newMember(added))
 	}
 	if reason := m.whyCannotAdd(*m.Find(name), o.Old); reason != nil {
 		return refusedBy(*reason)
@@ -409,7 +434,7 @@ func (n *Node) configsAgree(seats SeatSet) bool {
 // the last half lease period instead of starting a new round.
 func (n *Node) proposeListed(s SeatConfig) bool {
 	m := n.members.Membership
-	added := Member{Name: s.Name, Datacentre: s.Datacentre, Witness: s.Witness, Address: s.Address}
+	added := n.newMember(Member{Name: s.Name, Datacentre: s.Datacentre, Witness: s.Witness, Address: s.Address})
 	m.Learners = withMember(m.Learners, added)
 	m.Joining = s.Name
 	up := n.responsiveVoters(n.now.Add(-n.cfg.LeasePeriod/2), 0)

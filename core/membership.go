@@ -16,11 +16,17 @@ type Member struct {
 	// Incarnation identifies the disk that holds the member's vote. It is zero for a learner, and
 	// for a voter that was absent at bootstrap.
 	Incarnation Incarnation
-	Datacentre  string
-	Witness     bool
+	// Admitted identifies the disk that acts as the member without a vote, or is zero. That is the disk of a learner,
+	// or the one that is about to replace a voter's. See places.go.
+	Admitted   Incarnation
+	Datacentre string
+	Witness    bool
 	// Address is the member's network address, or "" if none has been recorded. This package does
 	// not interpret it.
 	Address string
+	// Former is the address that the member advertised before an operator has recorded another one. It is empty
+	// unless the member may still advertise it.
+	Former string
 	// EtcdID is the number by which etcd's API refers to the member, or 0 if that is the hash of its name.
 	EtcdID uint64
 	// WantsVote marks a learner or a reservation that the master promotes as soon as it has caught up.
@@ -55,8 +61,8 @@ type Membership struct {
 	Joining, Replaces string
 	Change            Change   // change of voters that is chosen but not yet in force
 	LastID            MemberID // highest member ID assigned so far
-	// Retired lists the disks that most recently lost their vote to a replacement disk. Only an
-	// operator can give the vote back to such a disk. Otherwise two machines with the same node
+	// Retired lists the disks that were most recently removed, or lost their vote to a replacement disk.
+	// Only an operator can give the vote back to such a disk. Otherwise two machines with the same node
 	// name would keep taking the vote from each other.
 	//
 	// The list also contains hashes of the names that operators have most recently removed (see
@@ -81,7 +87,11 @@ const (
 func (g *Genesis) Membership() Membership {
 	m := Membership{Cluster: g.Cluster}
 	for _, v := range g.Voters {
-		m.Voters = append(m.Voters, Member{Name: v.Name, ID: v.Member, Incarnation: v.Incarnation, Datacentre: v.Datacentre, Witness: v.Witness})
+		voter := Member{Name: v.Name, ID: v.Member, Incarnation: v.Incarnation, Datacentre: v.Datacentre, Witness: v.Witness}
+		if g.Version >= placesSince {
+			voter.EtcdID = newListedID(g.Cluster, 0, v.Name)
+		}
+		m.Voters = append(m.Voters, voter)
 		m.LastID = max(m.LastID, v.Member)
 	}
 	return m
@@ -224,7 +234,7 @@ func (m Membership) String() string {
 //	change      from u64, removed name, added member
 //	voters      count u8, members (likewise for learners)
 //	member      name, ID u32, incarnation [16]byte, datacentre, flags u8, address,
-//	            etcd ID u64 (only with memberHasEtcdID)
+//	            etcd ID u64, admitted [16]byte, former address (each only with its flag)
 //
 // The list of learners begins with the reservations, whose names are empty.
 func MembersValue(base Instance, m Membership) Value {
@@ -264,11 +274,14 @@ func appendMembers(dst []byte, members []Member) []byte {
 	return dst
 }
 
-// The flags of an encoded member. Before protocol version 8, only memberIsWitness occurs.
+// The flags of an encoded member. Before protocol version 8, only memberIsWitness occurs. The last two were added
+// in version 9.
 const (
 	memberIsWitness = 1 << iota
 	memberWantsVote
 	memberHasEtcdID
+	memberHasAdmitted
+	memberHasFormer
 )
 
 func (m Member) flags() (flags byte) {
@@ -281,6 +294,12 @@ func (m Member) flags() (flags byte) {
 	if m.EtcdID != 0 {
 		flags |= memberHasEtcdID
 	}
+	if !m.Admitted.IsZero() {
+		flags |= memberHasAdmitted
+	}
+	if m.Former != "" {
+		flags |= memberHasFormer
+	}
 	return flags
 }
 
@@ -289,6 +308,12 @@ func appendMember(dst []byte, m Member) []byte {
 	dst = le.AppendText(append(le.AppendText(dst, m.Datacentre), m.flags()), m.Address)
 	if m.EtcdID != 0 {
 		dst = appendUint64(dst, m.EtcdID)
+	}
+	if !m.Admitted.IsZero() {
+		dst = append(dst, m.Admitted[:]...)
+	}
+	if m.Former != "" {
+		dst = le.AppendText(dst, m.Former)
 	}
 	return dst
 }
@@ -331,6 +356,12 @@ func (d *decoder) member() Member {
 	m.Address = d.Text()
 	if flags&memberHasEtcdID != 0 {
 		m.EtcdID = d.U64()
+	}
+	if flags&memberHasAdmitted != 0 {
+		m.Admitted = d.incarnation()
+	}
+	if flags&memberHasFormer != 0 {
+		m.Former = d.Text()
 	}
 	d.Failed = d.Failed || flags != m.flags()
 	return m

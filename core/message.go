@@ -91,6 +91,11 @@ type Envelope struct {
 	// them (see its lag.go). They are 0 before protocol version 7.
 	Applied Instance
 	Lag     time.Duration
+	// HeldID is the listed ID of the member for which the sender's own log records or has retired its disk, or 0
+	// if there is none. It is also 0 before protocol version 9. See places.go.
+	HeldID uint64
+	// Address is the address that the sender has announced for itself. It is not encoded. The receiving host sets it.
+	Address string
 	Msg     Message
 }
 
@@ -102,12 +107,7 @@ type (
 	// ReportReply, Fetch, Entries, and the snapshot and forwarding messages. The exception is a
 	// voter that has just been removed, which may still send Release and TimeoutNow. A removed node
 	// gets no data (see removal.go).
-	Probe struct {
-		ProcessID uint64
-		// Address is the address that the sender has announced for itself. It is not encoded. The receiving
-		// host sets it, and only noteArrival reads it.
-		Address string
-	}
+	Probe struct{ ProcessID uint64 }
 
 	// Identity describes the sender's cluster membership. Blank is set if the sender is available
 	// to bootstrap a new cluster, and Voters is a hash of the voter list in its configuration. A

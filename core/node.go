@@ -33,6 +33,7 @@ type Node struct {
 	start      startWait
 	catchUp    startCatchUp
 	succession succession
+	solitary   solitary
 
 	log     logTracker
 	effects Effects
@@ -58,6 +59,7 @@ func New(cfg Config, r Restored, now Time) (*Node, error) {
 	n.noteCopy(r.Applied, r.UnverifiedCopy)
 	n.members.configured = cfg.Seats
 	n.members.reportAt = now
+	n.solitary = solitary{state: r.Solitude, listenUntil: now.Add(cfg.ListenFirst)}
 	if err := n.restoreIdentity(r); err != nil {
 		return nil, err
 	}
@@ -159,7 +161,9 @@ func (n *Node) onRareInput(in Input) {
 	case AllowBootstrap:
 		n.identity.forbidden = false
 	case ServeAlone:
-		n.election.alone = true
+		n.onServeAlone()
+	case Called:
+		n.onCalled(in)
 	case HandOver:
 		n.onHandOver(in)
 	case Maintenance:
@@ -369,6 +373,7 @@ func (n *Node) checkRole() {
 		return
 	}
 	assert(!n.Obsolete(), "an obsolete node neither campaigns nor leads")
+	assert(!n.StoppedByCall(), "a node that its real cluster has stopped neither campaigns nor leads")
 	assert(!n.Starting(), "a starting voter neither campaigns nor leads")
 	assert(!n.acceptor.damage.silent(), "a voter in the first stage of a repair neither campaigns nor leads")
 	assert(!n.learner.installing, "a node that installs a snapshot neither campaigns nor leads")

@@ -44,6 +44,9 @@ func (n *Node) readyToLead() bool { return !n.learner.installing && n.eligibleTo
 
 // eligibleToLead is like readyToLead, but ignores a snapshot installation that is in progress.
 func (n *Node) eligibleToLead() bool {
+	if n.StoppedByCall() {
+		return false
+	}
 	return n.electable().Has(n.cfg.Self) && n.identity.member != 0 && n.identity.allAdopted() && n.votes() &&
 		!n.cfg.CatchUpOnly && n.learner.commit+1 >= n.members.Epoch && !n.learner.rebuilding && n.Verdict() != VerdictDiverged
 }

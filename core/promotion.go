@@ -20,6 +20,8 @@ type applicant struct {
 	Report
 	disk   Incarnation // ID of the applicant's disk, or zero if it has not reported
 	seenAt Time
+	// checkedAt is the instance of the membership under which the report was admitted.
+	checkedAt Instance
 	// commit is the applicant's next target. It was the local commit index at time commitAt, when a
 	// report arrived. A target that has been missed stays for a while. See targetLifetime.
 	commit   Instance
@@ -43,6 +45,8 @@ type promotions struct {
 	// of a large store is slow.
 	freezes int
 	poll    poll
+	// begun is the last request by name whose first attempt has reached this master.
+	begun MemberRequest
 }
 
 // maxFreezeBackoff limits the wait between those checkpoints to 256 lease periods. Busy nodes miss
@@ -62,8 +66,18 @@ func (n *Node) mustReport() bool {
 // addressChanged reports whether the configuration file gives this node, which must be a voter, an address
 // other than the one that a membership entry has recorded.
 func (n *Node) addressChanged() bool {
-	address := n.cfg.Seats[n.cfg.Self].Address
-	return n.members.Instance != 0 && address != "" && address != n.voter(n.cfg.Self).Address
+	self := n.voter(n.cfg.Self)
+	return n.members.Instance != 0 && n.cfg.withAdvertised(*self, n.cfg.Seats[n.cfg.Self].Address) != *self
+}
+
+// withAdvertised returns m with the address that it advertises, if any. A member that still advertises its former
+// address does not undo an operator's update, because its flags are usually changed later or never.
+func (c *Config) withAdvertised(m Member, address string) Member {
+	if address != "" && !c.sameEndpoint(address, m.Former) {
+		m.Address = address
+		m.Former = ""
+	}
+	return m
 }
 
 // tickReport sends a periodic Report to every node that might be the master. This includes the
@@ -115,6 +129,7 @@ func (n *Node) onReport(env *Envelope, m *Report) {
 	a.Report = *m
 	a.disk = env.FromInc
 	a.seenAt = n.now
+	a.checkedAt = n.members.Instance
 	a.caughtUp = env.Epoch == n.members.Epoch && m.Applied+n.alpha() >= a.commit
 	if a.caughtUp || n.now >= a.commitAt.Add(n.targetLifetime(a, env.Branch.Commit)) {
 		a.commit = n.learner.commit
@@ -222,7 +237,7 @@ func (n *Node) mayProposeMembers() bool {
 }
 
 // tickPromotions proposes the membership changes that the master makes automatically. It updates
-// addresses, and gives a vote to waiting nodes that are ready. If necessary, it first proposes a
+// addresses and disks, and gives a vote to waiting nodes that are ready. If necessary, it first proposes a
 // checkpoint, so that the digest of a waiting node's data can be verified.
 func (n *Node) tickPromotions() {
 	if !n.proposer.promotions.due || !n.mayProposeMembers() {
@@ -278,9 +293,9 @@ func (n *Node) freezeForDigest() bool {
 	return true
 }
 
-// withAddresses returns the membership updated with the address that each member has reported, and
-// reports whether any address changed. A member with no reported or recorded address gets the
-// address from the local configuration file.
+// withAddresses returns the membership updated with the address and the disk that each member has
+// reported, and reports whether any of them changed. A member with no reported or recorded address
+// gets the address from the local configuration file.
 //
 // A relocated master keeps none of the recorded addresses, even for a member that is down or is
 // missing from its file. Otherwise a copy of a cluster would dial that member of the original
@@ -288,18 +303,18 @@ func (n *Node) freezeForDigest() bool {
 func (n *Node) withAddresses() (m Membership, moved bool) {
 	m = n.members.Membership
 	relocated := n.Relocated()
-	for _, members := range []*[]Member{&m.Voters, &m.Learners} {
-		for _, v := range *members {
-			seat := n.SeatOf(v.Name)
-			recorded := v.Address
-			if relocated {
-				recorded = ""
-			}
-			if address := cmp.Or(n.ownAddress(seat), recorded, n.cfg.Seats[seat].Address); address != v.Address {
-				v.Address = address
-				*members = withMember(*members, v)
-				moved = true
-			}
+	for _, recorded := range slices.Concat(m.Voters, m.Learners) {
+		seat := n.SeatOf(recorded.Name)
+		v := n.withReportedDisk(recorded)
+		if relocated {
+			v.Address = ""
+			v.Former = ""
+		}
+		v = n.cfg.withAdvertised(v, n.ownAddress(seat))
+		v.Address = cmp.Or(v.Address, n.cfg.Seats[seat].Address)
+		if v != recorded {
+			m = m.withUpdated(v)
+			moved = true
 		}
 	}
 	return m, moved
@@ -311,7 +326,7 @@ func (n *Node) ownAddress(seat Seat) string {
 	switch p := &n.learner.peers[seat]; {
 	case seat == n.cfg.Self:
 		return n.cfg.Seats[seat].Address
-	case p.voter == nil && n.hasApplicant(seat):
+	case p.voter == nil && n.freshApplicant(seat) != nil:
 		return p.applicant.Address
 	default:
 		return n.proposer.progress[seat].address
@@ -405,14 +420,14 @@ func (n *Node) withPromoted(name string) Membership {
 	a := &n.learner.peers[n.SeatOf(name)].applicant
 	assert(!a.disk.IsZero(), "only a disk that has reported gets a vote")
 	m.LastID++
-	in := *m.Find(name)
+	in := n.cfg.withAdvertised(*m.Find(name), a.Address)
 	in.ID = m.LastID
 	in.Incarnation = a.disk
+	in.Admitted = Incarnation{}
 	in.WantsVote = false
-	in.Address = cmp.Or(a.Address, in.Address)
 	m.Change = Change{Removed: m.Replaces, Added: in}
 	if m.Replaces != "" && name == m.Joining {
-		m = m.withRetired(removedName(m.Replaces), true)
+		m = n.withRemoval(m, m.Replaces)
 	}
 	if old := m.Voter(name); old != nil {
 		m.Change.Removed = name

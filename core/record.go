@@ -100,6 +100,8 @@ type Restored struct {
 	// a cluster may already exist even if the state is empty, so this node takes no part in a
 	// bootstrap.
 	Joins bool
+	// Solitude is the last stored result of Node.Solitude.
+	Solitude Solitude
 }
 
 // Unknown describes an entry that may have been lost to log corruption. The node may have accepted

@@ -12,7 +12,7 @@ package core
 
 // Relocated reports whether the configuration file gives neither this node nor any peer the address
 // that is recorded in the log. The host must then dial, accept and advertise only the addresses in
-// that file.
+// that file (see Peer.FileOnly).
 //
 // The result is false if there is nothing to compare, as in a log that has recorded no addresses
 // yet. Such a log cannot lead to another cluster.
@@ -21,11 +21,23 @@ func (n *Node) Relocated() bool {
 	for seat, s := range n.members.configured {
 		switch m := n.members.Find(s.Name); {
 		case m == nil || m.Address == "":
-		case m.Address == s.Address:
+		case m.Address == s.Address, n.cfg.sameEndpoint(m.Former, s.Address):
+			return false
+		case n.cfg.AdmitByAddress && n.cfg.sameEndpoint(m.Address, s.Address): // the flags lack the other ports of peers
 			return false
 		case s.Address != "" || Seat(seat) == n.cfg.Self:
 			differs = true
 		}
 	}
 	return differs
+}
+
+// noteMemberCalling lets a relocated node catch up from a member whose log has the configured address for this
+// node's disk. An operator has then recorded that address while the node was down. The caller does not belong to the
+// original of a copy, because the original does not list the copy's address.
+func (n *Node) noteMemberCalling(c Called) {
+	if n.Relocated() {
+		n.learner.peers[n.ensureSeat(c.Name)].calledFrom = c.Address
+		n.effects.PeersChanged = true
+	}
 }

@@ -1,24 +1,35 @@
 package core
 
-import "slices"
+import (
+	"slices"
+	"time"
+)
 
 // This file ends the authority of a node that an operator has removed. Such a node still has its
 // certificate and knows the IDs of the cluster and of its disks, and it may still be listed in
 // configuration files. Every node therefore checks each message against its own membership, which
-// also covers the connections that were open before the removal.
+// also covers the connections that were open before the removal. A disk that places.go does not admit
+// is refused in the same way. Both kinds of sender are called outsiders.
 //
 // A host must not close those connections instead. This node's membership may be outdated, and a
 // node that was removed and added again may be the only one from which it can catch up.
 
 // Removal informs the recipient that it is not a member as of the sender's commit index. A removed
 // node receives no entries, so it may have no other way to find out.
-type Removal struct{ Commit Instance }
+type Removal struct {
+	Commit Instance
+	// Unadmitted is set if the recipient was not removed, but is not at the address of a member with its name.
+	Unadmitted bool
+}
 
 // Kind implements Message.
 func (*Removal) Kind() MessageKind { return KindRemoval }
 
 // RefusedRemoved is the key in the result of Node.Refused that counts messages from removed nodes.
 const RefusedRemoved = "sender was removed"
+
+// RefusedAddress is like RefusedRemoved for the disks that Config.AdmitByAddress keeps out.
+const RefusedAddress = "sender is not at the address of a member"
 
 // WasRemoved reports whether an operator has removed the named node and has not added it again. A
 // Membership records only the last eight removed names.
@@ -53,13 +64,16 @@ func (n *Node) Excludes(seat Seat) bool {
 	}
 }
 
-// refusesRemoved reports whether env comes from a removed node and must be dropped.
+// fromRemoved reports whether env comes from a node whose name or disk was removed.
+func (n *Node) fromRemoved(env *Envelope) bool { return n.Excludes(env.From) || n.fromRemovedDisk(env) }
+
+// refusesOutsider reports whether env comes from an outsider and must be dropped.
 //
 // A request for data is always dropped. So is every message of a node with an empty disk, which
 // would otherwise join the cluster as a learner without data. The remaining messages can inform this
 // node of a newer membership, and are dropped unless it may need them.
-func (n *Node) refusesRemoved(env *Envelope) bool {
-	if !n.Excludes(env.From) {
+func (n *Node) refusesOutsider(env *Envelope) bool {
+	if !n.fromRemoved(env) && !n.fromWrongAddress(env) {
 		return false
 	}
 	switch env.Msg.(type) {
@@ -91,25 +105,33 @@ func (n *Node) releasesPromisedBallot(env *Envelope) bool {
 	return transfers && followed && env.Epoch <= n.members.Epoch
 }
 
-// refuseRemoved counts a message from a removed node and responds to it. If this node may be outdated, it
+// refuseOutsider counts a message from an outsider and responds to it. If this node may be outdated, it
 // still looks for a newer membership at the sender.
-func (n *Node) refuseRemoved(env *Envelope) {
-	n.countRefusal(RefusedRemoved)
+func (n *Node) refuseOutsider(env *Envelope) {
+	removed := n.fromRemoved(env)
+	if removed {
+		n.countRefusal(RefusedRemoved)
+	} else {
+		n.countRefusal(RefusedAddress)
+	}
+	if n.fromRemovedDisk(env) {
+		n.learner.peers[env.From].removedDisk = env.FromInc
+	}
 	if n.mayNeedRemoved(env) {
 		n.noteEpoch(env)
 	}
-	n.sendRemoval(env)
+	n.sendRemoval(env, !removed)
 }
 
 // sendRemoval sends a Removal to the sender of env, at most once per lease period. A MemberCall always gets one,
 // because a client may be waiting for the removal of the sender.
-func (n *Node) sendRemoval(env *Envelope) {
+func (n *Node) sendRemoval(env *Envelope, unadmitted bool) {
 	p := &n.learner.peers[env.From]
 	if n.now < p.removalDueAt && env.Msg.Kind() != KindMemberCall {
 		return
 	}
 	p.removalDueAt = n.now.Add(n.cfg.LeasePeriod)
-	n.sendToDisk(env.From, env.FromInc, &Removal{Commit: n.learner.commit})
+	n.sendToDisk(env.From, env.FromInc, &Removal{Commit: n.learner.commit, Unadmitted: unadmitted})
 	if n.hasAncestors() && !env.Cluster.IsZero() && env.Cluster != n.Cluster() {
 		n.sendGenesis(env) // the sender may have been recovered too, and must then stop (see meetSibling)
 	}
@@ -134,16 +156,19 @@ func (n *Node) RefusedNodes() (names []string) {
 
 // removalNotice records a Removal from a peer whose commit index was higher than this node's.
 type removalNotice struct {
-	received bool
-	commit   Instance // this node's commit index at the time
+	received   bool
+	unadmitted bool     // see Removal
+	commit     Instance // this node's commit index at the time
+	since      Time     // arrival of the first such notice at that commit index
 }
 
 // onRemoval records that a peer has refused this node. The notice affects only status reports and
 // client requests, because the peer's membership may itself be outdated.
 func (n *Node) onRemoval(env *Envelope, m *Removal) {
 	ownCluster := n.identity.genesis == nil || env.Cluster == n.identity.genesis.Cluster
-	if ownCluster && m.Commit > n.learner.commit {
-		n.members.removal = removalNotice{received: true, commit: n.learner.commit}
+	// A peer that refuses only the address may not know of the removal yet.
+	if ownCluster && m.Commit > n.learner.commit && !n.NotifiedOfRemoval() {
+		n.members.removal = removalNotice{received: true, unadmitted: m.Unadmitted, commit: n.learner.commit, since: n.now}
 	}
 }
 
@@ -155,7 +180,26 @@ func (n *Node) WasRemoved() bool {
 
 // NotifiedOfRemoval is like WasRemoved, but ignores this node's own log. That log also shows a removal while a node
 // that was added again replays it, and before the remaining voters know that the removal is chosen.
-func (n *Node) NotifiedOfRemoval() bool {
+func (n *Node) NotifiedOfRemoval() bool { return n.hasNotice() && !n.members.removal.unadmitted }
+
+// Unadmitted reports whether a peer refuses this node because of its address, and it has received no data since.
+func (n *Node) Unadmitted() bool { return n.hasNotice() && n.members.removal.unadmitted }
+
+func (n *Node) hasNotice() bool {
 	notice := n.members.removal
 	return notice.received && notice.commit == n.learner.commit && !n.learner.installing
+}
+
+// maxRemovalGrace limits the time between the notice of a removal and RemovedForGood. That time lets a call with
+// which the node has removed itself return.
+const maxRemovalGrace = 2 * time.Second
+
+// RemovedForGood reports whether this node's disk has been removed, so that its process may exit.
+//
+// A node whose log has never recorded its disk keeps running. It may be a new member with a reused name, which only
+// an outdated peer refuses. Before protocol version 9 the log cannot show this, and the grace period must suffice.
+func (n *Node) RemovedForGood() bool {
+	wasMember := n.members.heldID != 0 || n.identity.genesis != nil && !n.guardsPlaces()
+	grace := min(2*n.cfg.LeasePeriod, maxRemovalGrace)
+	return wasMember && n.NotifiedOfRemoval() && n.now >= n.members.removal.since.Add(grace)
 }

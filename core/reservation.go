@@ -174,16 +174,25 @@ func (n *Node) promoteNow(member Member) Outcome {
 	return n.pendingVote(member.Name)
 }
 
-// move changes the address of a reservation. For a member, it only checks the address, because a member reports its
-// own. A member that found another address for itself in the log might consider itself relocated.
+// move records a new address for a member or a reservation. Before protocol version 9, it only checks the address of
+// a member, whose next report would restore the old one.
 func (n *Node) move(member Member, address string) Outcome {
 	m := n.members.Membership
-	changes := member.Name == "" && member.Address != address
-	member.Address = address
-	if changes {
-		m = m.withReservation(member)
+	moved := member
+	moved.Address = address
+	changes := moved != member && (member.Name == "" || n.guardsPlaces())
+	switch {
+	case !changes:
+	case member.Name == "":
+		m = m.withReservation(moved)
+	default:
+		moved.Former = cmp.Or(member.Former, member.Address)
+		if moved.Former == address {
+			moved.Former = ""
+		}
+		m = m.withUpdated(moved)
 	}
-	switch reason := n.whyCannotReserve(m, member); {
+	switch reason := n.whyCannotReserve(m, moved); {
 	case reason != nil:
 		return refusedBy(*reason)
 	case changes:
@@ -195,31 +204,41 @@ func (n *Node) move(member Member, address string) Outcome {
 
 // noteArrival lets the master turn a reservation into a learner if env comes from the reserved address. The sender
 // repeats its message, so nothing needs to be remembered if the entry cannot be proposed or the master changes.
-//
-// A removed node arrives only with an empty disk. Otherwise its old process could take the place of its successor
-// and become a voter, and the cluster would lose that voter when the operator emptied the disk.
 func (n *Node) noteArrival(env *Envelope) {
 	if len(n.members.Reservations) == 0 || n.proposer.role != RoleMaster {
 		return
 	}
-	var address string
-	if m, ok := env.Msg.(*Probe); ok && env.Cluster.IsZero() {
-		address = m.Address
-	}
-	// A node that is listed in the configuration file of a peer may have adopted the genesis from that peer.
-	if m, ok := env.Msg.(*Report); ok && n.matchesClusterAndDisk(env) && !n.Excludes(env.From) {
-		address = m.Address
-	}
 	name := n.NameOf(env.From)
-	k := slices.IndexFunc(n.members.Reservations, func(r Member) bool { return n.cfg.sameEndpoint(r.Address, address) })
-	if k < 0 || n.members.Find(name) != nil || n.changingVoters() {
+	if n.members.Find(name) != nil || n.changingVoters() || !n.isNewDisk(env) {
+		return
+	}
+	k := slices.IndexFunc(n.members.Reservations, func(r Member) bool { return n.cfg.sameEndpoint(r.Address, env.Address) })
+	if k < 0 {
 		return
 	}
 	learner := n.members.Reservations[k]
 	m := n.members.withoutReservation(learner.Label())
 	learner.Name = name
+	if n.guardsPlaces() {
+		learner.Admitted = env.FromInc
+	}
 	m.Learners = withMember(m.Learners, learner)
 	n.proposeRequested(m)
+}
+
+// isNewDisk reports whether env comes from a disk that has never belonged to a member. The old process of a removed
+// node could otherwise take the place of its successor and become a voter, and the cluster would lose that voter
+// when the operator emptied the disk.
+//
+// A new disk may already have the genesis, and entries too, from a peer that lists it or has missed the removal of
+// its name. Only a log that has reached protocol version 9 tells such a disk from a removed one.
+func (n *Node) isNewDisk(env *Envelope) bool {
+	if env.HeldID != 0 || slices.Contains(n.members.Retired, env.FromInc) {
+		return false
+	}
+	_, since := n.Version()
+	provablyNew := n.guardsPlaces() && (env.Branch.Commit == 0 || env.Branch.Commit >= since)
+	return env.Cluster.IsZero() || env.Cluster == n.Cluster() && (provablyNew || !n.Excludes(env.From))
 }
 
 // arrivedVoters returns the running learners that were added as voters. Like returning voters, they wait while an
@@ -235,8 +254,8 @@ func (n *Node) arrivedVoters() (names []string) {
 
 // sameEndpoint reports whether two addresses lead to the same node. The empty address leads to none.
 func (c *Config) sameEndpoint(a, b string) bool {
-	if c.SameEndpoint != nil {
-		return c.SameEndpoint(a, b)
+	if a == "" || b == "" {
+		return false
 	}
-	return a != "" && a == b
+	return a == b || c.SameEndpoint != nil && c.SameEndpoint(a, b)
 }

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 )
@@ -14,8 +15,8 @@ import (
 // the node.
 type Peer struct {
 	Name        string
-	Address     string      // address recorded in the membership, or "" if there is none or FileOnly is set
-	Incarnation Incarnation // incarnation of the voter's disk, or zero if there is none
+	Address     string      // address in the membership or from a call, or "" if there is none or FileOnly is set
+	Incarnation Incarnation // disk with which the member votes or has been admitted, or zero if there is none
 	Member      bool        // the node is a voter or learner in the membership
 	// FileOnly restricts connections in both directions to the address in the configuration file.
 	// See Node.Relocated.
@@ -29,11 +30,13 @@ func (n *Node) Peers() []Peer {
 	for seat, s := range n.cfg.Seats {
 		peers[seat].Name = s.Name
 		if m := n.members.Find(s.Name); m != nil {
-			peers[seat] = Peer{Name: m.Name, Address: m.Address, Incarnation: m.Incarnation, Member: true}
+			peers[seat] = Peer{Name: m.Name, Address: m.Address, Incarnation: cmp.Or(m.Incarnation, m.Admitted), Member: true}
 		}
+		calledFrom := n.learner.peers[seat].calledFrom
+		peers[seat].Address = cmp.Or(peers[seat].Address, calledFrom)
 		if relocated {
-			peers[seat].Address = ""
-			peers[seat].FileOnly = true
+			peers[seat].Address = calledFrom
+			peers[seat].FileOnly = calledFrom == ""
 		}
 	}
 	return peers
@@ -101,6 +104,7 @@ func (n *Node) seatMembers() {
 	if n.members.Instance == 0 {
 		n.members.Membership = n.identity.genesis.Membership()
 	}
+	n.members.heldID = n.heldID()
 	n.identity.member = 0
 	n.identity.voters = 0
 	n.identity.otherVoters = nil

@@ -145,7 +145,7 @@ func (n *Node) handleSuccession(env *Envelope) bool {
 		n.onAncestorMessage(env)
 		return true
 	}
-	if env.ToInc == n.cfg.Incarnation && !n.Excludes(env.From) {
+	if env.ToInc == n.cfg.Incarnation && !n.fromRemoved(env) {
 		n.noteRecovery(env)
 		n.inviteFormerMember(env)
 	}

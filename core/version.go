@@ -34,11 +34,15 @@ import (
 //	   Members can be added by address and have IDs for etcd's API, through any node (see reservation.go).
 //	   A program that embeds a node has a role, and a handshake announces the hash of its token (see command.Program).
 //	   The digests hash updates and large values with XXH3 (see kvstore/digest.go).
+//	9  The membership records the disks of learners and the former addresses of members, and every message
+//	   identifies a removed disk (see places.go). Listed IDs differ between clusters.
+//	   A member call is bound to the ballot of one master (see member_calls.go).
+//	   A handshake reports how the dialler's cluster lists the listener (see Called).
 const (
 	// OldestVersion is the lowest protocol version that this binary supports.
 	OldestVersion byte = 6
 	// Version is the highest protocol version that this binary supports.
-	Version byte = 8
+	Version byte = 9
 )
 
 // ErrOldCluster is returned for the log of a cluster that was created before OldestVersion, even if

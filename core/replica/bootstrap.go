@@ -2,6 +2,7 @@ package replica
 
 import (
 	"errors"
+	"fmt"
 	"path"
 	"slices"
 	"time"
@@ -54,6 +55,20 @@ func (r *Replica) AllowBootstrap(now core.Time, tag any) {
 		response.Err = &Refused{Reason: core.ReasonRefused, Text: "the node has data of an existing cluster, or its configuration file sets cluster_incarnation"}
 	}
 	r.respond(response)
+}
+
+// Called processes a call that the host has seen in a handshake (see core.Called). If this node has bootstrapped
+// a cluster by itself, a call from another cluster raises an incident.
+func (r *Replica) Called(now core.Time, c core.Called) {
+	r.step(now, c)
+	r.incidents.noteSolitude(now)
+	if c.KnowsDisk || !r.node.FoundedAlone() || r.node.Obsolete() {
+		return
+	}
+	// The constant ID keeps a caller that invents names from displacing other incidents.
+	r.incidents.record(now, Incident{Kind: IncidentCalled, ID: r.node.Cluster().String(), Text: fmt.Sprintf(
+		"%q, a node of another cluster, has called this node as a member. If this node has lost an earlier disk, "+
+			"its store lacks the data of that cluster. Otherwise that cluster uses an outdated address", c.Name)})
 }
 
 // due returns the time at which to remove the marker, or core.Never. The marker must

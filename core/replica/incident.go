@@ -41,6 +41,8 @@ const (
 	IncidentFilesSetAside IncidentKind = "files_set_aside"
 	// IncidentArchiveAhead means that the backup archive holds entries that are not part of the log.
 	IncidentArchiveAhead IncidentKind = "archive_ahead"
+	// IncidentCalled means that another cluster has called a node that has bootstrapped a cluster by itself.
+	IncidentCalled IncidentKind = "called_by_other_cluster"
 	// IncidentRecordLost means that the record of earlier incidents was unreadable.
 	IncidentRecordLost IncidentKind = "record_lost"
 )
@@ -88,6 +90,15 @@ func (in *incidents) describe(_ core.Time, s *Status) {
 // or, at the latest, in Close. Recording the same incident again has no effect.
 func (in *incidents) record(now core.Time, incident Incident) {
 	if in.file.add(incident) {
+		in.dirty = true
+		in.retryAt = now
+	}
+}
+
+// noteSolitude makes a change of core.Node.Solitude durable in the same way as an incident.
+func (in *incidents) noteSolitude(now core.Time) {
+	if solitude := in.r.node.Solitude(); solitude != in.file.solitude {
+		in.file.solitude = solitude
 		in.dirty = true
 		in.retryAt = now
 	}
@@ -199,7 +210,7 @@ func unreadableIncidents(name string) Incident {
 //	size  field
 //	   4  CRC32C of the rest of this half
 //	   8  magic "ARKINCD1"
-//	   1  1 if the node must join an existing cluster, and otherwise 0
+//	   1  bit 0 is set if the node must join an existing cluster, and the other bits hold its core.Solitude
 //	   …  suffix of the files that were last set aside
 //	   2  number of incidents
 //	   …  for each incident, oldest first: 1 byte that is 1 if it was acknowledged, kind, text, ID
@@ -219,9 +230,10 @@ var errIncidentFile = errors.New("the incident file is damaged")
 type incidentFile struct {
 	// joins is true from a set-aside until the node has joined a cluster. The node is empty during
 	// that time, but must not bootstrap a new cluster with other empty nodes.
-	joins   bool
-	suffix  string
-	records []incidentRecord
+	joins    bool
+	solitude core.Solitude
+	suffix   string
+	records  []incidentRecord
 }
 
 type incidentRecord struct {
@@ -280,6 +292,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 func (f *incidentFile) encode() []byte {
 	b := append(make([]byte, 4), incidentMagic...)
 	b = le.AppendBool(b, f.joins)
+	b[len(b)-1] |= byte(f.solitude) << 1
 	b = le.AppendText(b, f.suffix)
 	b = binary.LittleEndian.AppendUint16(b, uint16(len(f.records)))
 	for _, record := range f.records {
@@ -300,7 +313,8 @@ func decodeIncidentFile(half []byte) *incidentFile {
 	if sum != crc32.Checksum(in.Rest, castagnoli) || string(in.Take(len(incidentMagic))) != incidentMagic {
 		return nil
 	}
-	f := &incidentFile{joins: in.Bool(), suffix: in.Text()}
+	flags := in.U8()
+	f := &incidentFile{joins: flags&1 != 0, solitude: core.Solitude(flags >> 1), suffix: in.Text()}
 	for range in.U16() {
 		f.records = append(f.records, incidentRecord{acknowledged: in.Bool(), Incident: Incident{Kind: IncidentKind(in.Text()), Text: in.Text(), ID: in.Text()}})
 	}

@@ -18,7 +18,7 @@ import (
 //   - Core.NewCluster and Core.ProcessID, from Rand, if they are zero.
 //   - Core.Functions, from the state machine.
 //   - Core.AwaitVoters, which is always set.
-//   - Core.ExplicitBootstrap, which is cleared if Dir contains the NewClusterMarker.
+//   - Core.ExplicitBootstrap and Core.ListenFirst, which are cleared if Dir contains the NewClusterMarker.
 type Config struct {
 	Core           core.Config
 	Dir            string // TLog directory, relative to the root of the Disk
@@ -214,6 +214,7 @@ func restore(cfg Config, d disk.Disk, sm StateMachine, log *tlog.Log, opened *tl
 		return nil, err
 	}
 	opened.Restored.Joins = opened.StoreKept || incidents.file.joins
+	opened.Restored.Solitude = incidents.file.solitude
 	opened.Restored.Committed = chosenValue(log, opened.Restored.Commit)
 	marked, err := findMarker(d, cfg.Dir)
 	if err != nil {
@@ -221,6 +222,7 @@ func restore(cfg Config, d disk.Disk, sm StateMachine, log *tlog.Log, opened *tl
 	}
 	if marked {
 		cfg.Core.ExplicitBootstrap = false
+		cfg.Core.ListenFirst = 0
 	}
 	node, err := core.New(cfg.Core, opened.Restored, now)
 	if err != nil {

@@ -66,8 +66,10 @@ type Status struct {
 	// WasRemoved is true if this node was removed from the cluster. Members may not show that,
 	// because a removed node receives no entries.
 	WasRemoved bool
-	// NotifiedOfRemoval is true if a peer with a longer log confirms the removal (see core.Node.NotifiedOfRemoval).
-	NotifiedOfRemoval bool
+	// RemovedForGood is true once the removal is certain. A node with etcd's flags then exits, as etcd does.
+	RemovedForGood bool
+	// Places describes the members and reservations to a node that wants to join (see core.Node.Places).
+	Places []core.Place
 	// RefusedNodes lists the removed nodes that have recently contacted this node.
 	RefusedNodes []string
 	Ancestry     Ancestry
@@ -193,7 +195,8 @@ func (r *Replica) Status(now core.Time) Status {
 	s.Elections = r.elections
 	s.MastersSeen = r.masters.count
 	s.WasRemoved = n.WasRemoved()
-	s.NotifiedOfRemoval = n.NotifiedOfRemoval()
+	s.RemovedForGood = n.RemovedForGood()
+	s.Places = n.Places()
 	s.RefusedNodes = n.RefusedNodes()
 	s.Starting = n.Starting()
 	s.LeaseReads = n.LeaseReads()

@@ -176,15 +176,16 @@ func unmergedIncident(e core.UnmergedNode) Incident {
 }
 
 // ServeAlone lets the survivor of a recovered, restored or cloned cluster elect itself without waiting for the
-// other voters (see core.ServeAlone). The Response is delivered immediately. Its error is a *Refused if the
-// node is not waiting for them.
+// other voters (see core.ServeAlone). It also lets a node serve that the calls of another cluster hold back. The
+// Response is delivered immediately. Its error is a *Refused if neither applies.
 func (r *Replica) ServeAlone(now core.Time, tag any) {
 	response := Response{Tag: tag}
-	if _, needed := r.node.AwaitedVoters(); needed > 0 {
+	if _, needed := r.node.AwaitedVoters(); needed > 0 || r.node.HeldBackByCall() {
 		r.step(now, core.ServeAlone{})
+		r.incidents.noteSolitude(now)
 	} else {
 		response.Err = &Refused{Reason: core.ReasonRefused,
-			Text: "the node is not waiting for voters after a recovery or a restore"}
+			Text: "the node is not waiting for voters after a recovery or a restore, and no other cluster holds it back"}
 	}
 	r.respond(response)
 }

@@ -27,6 +27,8 @@ const (
 	WaitExistingCluster     WaitReason = "empty, configured for an existing cluster"
 	WaitBootstrapPermission WaitReason = "empty, may not bootstrap"
 	WaitLacksLog            WaitReason = "store without a log"
+	WaitListening           WaitReason = "empty, listening for calls"
+	WaitCalled              WaitReason = "empty, called by a cluster" // Names is the caller
 	WaitFirstBoot           WaitReason = "first boot, voters missing" // Names
 	WaitFirstVoter          WaitReason = "first boot, another voter bootstraps"
 	WaitConfirmation        WaitReason = "first boot, confirmations missing" // Names
@@ -41,6 +43,8 @@ const (
 	WaitObsoleteUnreached WaitReason = "obsolete, recovered cluster not reached"
 	WaitObsoleteUnmerged  WaitReason = "obsolete, holds further updates" // Detail is the text of the Incident
 	WaitRemoved           WaitReason = "removed"
+	WaitUnadmitted        WaitReason = "not at the address of a member"
+	WaitStoppedByCall     WaitReason = "stopped by the call of another cluster"
 	WaitRelocated         WaitReason = "relocated"
 	WaitOtherIncarnation  WaitReason = "peer of another incarnation"
 	WaitVoteForgotten     WaitReason = "disk restored from a copy"
@@ -81,6 +85,7 @@ func (r *Replica) waitingFor(now core.Time) Wait {
 	missing := n.Missing()
 	awaited := n.Awaited()
 	absent, needed := n.AwaitedVoters()
+	listening, caller := n.Listening()
 	switch {
 	case r.Reopening():
 		return Wait{Reason: WaitReopening, Detail: r.reopening.request.Reason}
@@ -90,8 +95,14 @@ func (r *Replica) waitingFor(now core.Time) Wait {
 		return Wait{Reason: WaitSetAside, Detail: r.incidents.file.suffix}
 	case n.Obsolete():
 		return r.succession.whyObsolete()
+	case n.StoppedByCall():
+		return Wait{Reason: WaitStoppedByCall}
+	case listening && caller != "":
+		return Wait{Reason: WaitCalled, Names: []string{caller}}
 	case n.WasRemoved():
 		return Wait{Reason: WaitRemoved}
+	case n.Unadmitted():
+		return Wait{Reason: WaitUnadmitted}
 	case needed > 0:
 		return Wait{Reason: WaitVoters, Names: absent, Count: needed}
 	case n.Relocated() && n.Master() == core.NoSeat:
@@ -131,6 +142,8 @@ func (r *Replica) waitingFor(now core.Time) Wait {
 		return Wait{Reason: WaitBootstrapPermission}
 	case n.LacksLog():
 		return Wait{Reason: WaitLacksLog}
+	case listening:
+		return Wait{Reason: WaitListening}
 	case n.Role() == core.RoleBlank && len(missing) > 0:
 		return Wait{Reason: WaitFirstBoot, Names: missing}
 	case n.Role() == core.RoleBlank:

@@ -47,6 +47,11 @@ var waitTexts = map[replica.WaitReason]string{
 	replica.WaitLacksLog: "this node has a store and an empty log directory: check that the log's disk is mounted. " +
 		"The node joins as soon as a node of the store's cluster is up. If the logs of a majority are lost, keep the " +
 		"store files, stop the nodes and run arakoon cluster recover on the one with the newest store",
+	replica.WaitListening: "first boot: listening for the calls of an existing cluster before creating a new one",
+	replica.WaitCalled: "this node has no data, and creates no cluster because {names} calls it as a member of an " +
+		"existing one. It joins by itself if that cluster has its cluster ID (token) and lists its peer address. " +
+		"Next: check that its disk is mounted, and compare both values with those of {names}. Only if this node " +
+		"must start a new, empty cluster: arakoon node serve-alone {node}",
 	replica.WaitFirstBoot: "first boot: waiting for {names}. To bootstrap without waiting, start the other nodes " +
 		"with --bootstrap-without {csv}, provided that they form a majority and that the cluster has never run. A " +
 		"voter that starts later gets its vote automatically",
@@ -71,6 +76,13 @@ var waitTexts = map[replica.WaitReason]string{
 	replica.WaitObsoleteUnmerged: "{detail}",
 	replica.WaitRemoved: "this node was removed from the cluster and receives no data. Next: shut it down once the " +
 		"change is complete, or run arakoon member add {node}",
+	replica.WaitUnadmitted: "the cluster refuses this node, because it lists no member {node} at this node's peer URL. " +
+		"Next: check that the peers belong to the right cluster, and compare the URL with etcdctl member list. If the " +
+		"member has moved, record its new URL with etcdctl member update",
+	replica.WaitStoppedByCall: "this node has created a new cluster, but a running cluster lists it as a member, so it " +
+		"has probably lost an earlier disk: it serves nothing and keeps its files. Next: to rejoin that cluster, stop " +
+		"the node, move its files to a safe place, and start it again. To keep the new cluster instead: " +
+		"arakoon node serve-alone {node}",
 	replica.WaitRelocated: "no address in the configuration file matches the log, so this node uses only the " +
 		"addresses in the file until a majority there has recorded them. Next: if all machines have moved, start the " +
 		"other nodes at their new addresses. If this node is a copy of another cluster's node, stop it and run " +

@@ -415,15 +415,11 @@ func TestConversion_RefusesEtcdDirectoryBesideTheFilesOfANode(t *testing.T) {
 	require.ErrorContains(t, err, "also node.db from Arakoon")
 }
 
-func TestClusterOfPeers_KeepsAnEmptyNodeAwayFromEtcdsData(t *testing.T) {
+func TestRefuseBesideEtcd_KeepsAnEmptyNodeAwayFromEtcdsData(t *testing.T) {
 	converting := Peer{Name: "b", Offer: &Offer{}}
-	_, err := ClusterOfPeers([]Peer{converting, {Name: "c"}})
-	require.ErrorContains(t, err, "b is converting")
-	_, err = ClusterOfPeers([]Peer{{Name: "b", EtcdServer: "3.5.0"}})
-	require.ErrorContains(t, err, "b runs etcd")
-	id, err := ClusterOfPeers([]Peer{converting, {Name: "c", ClusterID: "token"}})
-	require.NoError(t, err)
-	require.Equal(t, "token", id)
+	require.ErrorContains(t, RefuseBesideEtcd([]Peer{converting, {Name: "c"}}), "member b is converting")
+	require.ErrorContains(t, RefuseBesideEtcd([]Peer{{Name: "b", EtcdServer: "3.5.0"}}), "member b runs etcd")
+	require.NoError(t, RefuseBesideEtcd([]Peer{converting, {Name: "c", ClusterID: "token"}}))
 }
 
 // A full disk must not leave a directory in which etcd finds no "member", and therefore starts empty.

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/openvstorage/arakoon-go/core"
 )
 
 // Offer describes the data directory of one member of a stopped etcd cluster. Its indexes are those of etcd's log.
@@ -42,6 +44,8 @@ type Peer struct {
 	EtcdServer string // version of etcd, if the process is etcd
 	ClusterID  string // set by a node that belongs to a cluster
 	Offer      *Offer // set by a node that is converting its directory
+	// Places accompanies the ClusterID of a voter, except in release 0.4.0.
+	Places []core.Place `json:",omitempty"`
 
 	// The node that asks sets the remaining fields.
 
@@ -64,18 +68,16 @@ func refuseEtcdPeers(peers []Peer) error {
 	return nil
 }
 
-// ClusterOfPeers returns the ID of the cluster in which the peers of an empty node run, or "" if there is none. It
-// returns an error if they hold etcd's data instead, beside which the node must not bootstrap an empty cluster.
-func ClusterOfPeers(peers []Peer) (clusterID string, err error) {
-	for _, p := range peers {
-		clusterID = cmp.Or(clusterID, p.ClusterID)
-	}
-	if i := slices.IndexFunc(peers, func(p Peer) bool { return p.Offer != nil }); i >= 0 && clusterID == "" {
-		return "", fmt.Errorf("member %s is converting etcd's data, but this directory is empty. Next: check that its disk "+
+// RefuseBesideEtcd returns an error if the peers of an empty node hold etcd's data, beside which the node must not
+// bootstrap an empty cluster.
+func RefuseBesideEtcd(peers []Peer) error {
+	converted := slices.ContainsFunc(peers, func(p Peer) bool { return p.ClusterID != "" })
+	if i := slices.IndexFunc(peers, func(p Peer) bool { return p.Offer != nil }); i >= 0 && !converted {
+		return fmt.Errorf("member %s is converting etcd's data, but this directory is empty. Next: check that its disk "+
 			"is mounted. If the data is lost, go back to etcd as in docs/guides/etcd-binary.md, and replace this member",
 			peers[i].Name)
 	}
-	return clusterID, refuseEtcdPeers(peers)
+	return refuseEtcdPeers(peers)
 }
 
 // collectOffers returns the offers of all members sorted by name, or the members that have made none.

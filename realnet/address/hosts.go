@@ -2,15 +2,18 @@ package address
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"net/url"
 	"os"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // Listen holds the host:port addresses on which the ports of a node listen. A port whose list is
@@ -145,11 +148,51 @@ func FromPeerURLs(urls []string) (Address, error) {
 }
 
 // SameEndpoint reports whether two formatted addresses have the same messaging port on a host that both list. It
-// does not resolve names.
+// ignores the case of a name and the spelling of an IP address, but does not resolve names.
 func SameEndpoint(a, b string) bool {
+	return shareEndpoint(a, b, func(host string) []string { return []string{canonicalHost(host)} })
+}
+
+// lookupTimeout limits each lookup of SameResolvedEndpoint.
+const lookupTimeout = 3 * time.Second
+
+// SameResolvedEndpoint is like SameEndpoint, but also compares the IP addresses of host names, as etcd does. It may
+// block for a few seconds per name. A name that cannot be resolved equals only itself.
+func SameResolvedEndpoint(a, b string) bool {
+	return SameEndpoint(a, b) || shareEndpoint(a, b, Resolve)
+}
+
+// Resolve returns the IP addresses of a host, or nil if it cannot be resolved within a few seconds.
+func Resolve(host string) (ips []string) {
+	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
+	defer cancel()
+	found, _ := net.DefaultResolver.LookupHost(ctx, host) // the result is empty after an error
+	for _, ip := range found {
+		ips = append(ips, canonicalHost(ip))
+	}
+	return ips
+}
+
+// shareEndpoint reports whether two formatted addresses have the same messaging port, and hosts with a common spelling.
+func shareEndpoint(a, b string, spellings func(host string) []string) bool {
 	first, _ := ParseAnnounced(a) // an invalid address has no endpoints
 	second, _ := ParseAnnounced(b)
-	return slices.ContainsFunc(first.Messaging(), func(e string) bool { return slices.Contains(second.Messaging(), e) })
+	if first.MessagingPort == 0 || first.MessagingPort != second.MessagingPort {
+		return false
+	}
+	var known []string
+	for _, host := range Dialable(first.IPs) {
+		known = append(known, spellings(host)...)
+	}
+	isKnown := func(spelling string) bool { return slices.Contains(known, spelling) }
+	return slices.ContainsFunc(Dialable(second.IPs), func(host string) bool { return slices.ContainsFunc(spellings(host), isKnown) })
+}
+
+func canonicalHost(host string) string {
+	if ip, err := netip.ParseAddr(host); err == nil {
+		return ip.Unmap().String()
+	}
+	return strings.ToLower(host)
 }
 
 // SocketPrefix begins a listening address that is the path of a Unix socket.

@@ -82,6 +82,9 @@ type NodeSettings struct {
 	Reporting      time.Duration // may be Off, although no file can specify that
 	EtcdProgress   time.Duration
 	EtcdFlags      bool // the node was started with etcd's flags. No file can specify it.
+	// NamesPeerURL is true if etcd's flag --initial-cluster was given. A cluster may then have recorded the node's
+	// address even if that is a loopback address. No file can specify it.
+	NamesPeerURL bool
 	// MaxLearners limits the learners that etcd's MemberAdd creates through this node, unless it is 0. No file can
 	// specify it.
 	MaxLearners uint8

@@ -70,8 +70,7 @@ func (s *Server) MemberPromote(ctx context.Context, r *pb.MemberPromoteRequest) 
 	return &pb.MemberPromoteResponse{Header: s.header(0), Members: members}, err
 }
 
-// MemberUpdate changes the peer URLs of a member that has not started. For any other member, it only checks them,
-// because the list follows the URLs with which that member runs.
+// MemberUpdate records new peer URLs for a member, at which its peers then dial it.
 func (s *Server) MemberUpdate(ctx context.Context, r *pb.MemberUpdateRequest) (*pb.MemberUpdateResponse, error) {
 	request := core.MemberRequest{Op: core.MemberOpMove, Node: core.Member{EtcdID: r.ID}}
 	members, err := s.changeMembers(ctx, "update", request, r.PeerURLs)
@@ -151,15 +150,18 @@ func (s *Server) completeMemberRequest(ctx context.Context, request *core.Member
 		s.warnings.Warn("refused the peer URLs of a member", "reason", err)
 		return rpctypes.ErrGRPCMemberBadURLs
 	}
+	if member != nil { // the member keeps its other ports
+		recorded, _ := address.Parse(member.Address) // an invalid address is treated as empty
+		recorded.IPs = peer.IPs
+		recorded.MessagingPort = peer.MessagingPort
+		peer = recorded
+	}
 	request.Node.Address = peer.String()
 	return nil
 }
 
 // memberPollInterval is the time between two repetitions of a membership request.
 const memberPollInterval = 20 * time.Millisecond
-
-// maxReportWait limits the delay of a refusal, which must reach etcdctl within its timeout of five seconds.
-const maxReportWait = 3 * time.Second
 
 // repeatMemberRequest repeats a request until it has ended, or the time of the call is up.
 func (s *Server) repeatMemberRequest(ctx context.Context, request core.MemberRequest) error {
@@ -169,16 +171,11 @@ func (s *Server) repeatMemberRequest(ctx context.Context, request core.MemberReq
 		defer cancel()
 	}
 	request.Call = randomID()
-	// A learner reports its progress five times per lease period, so it can be ready before the master knows that.
-	// Scripts promote a learner as soon as it is ready, which etcd permits.
-	reported := time.Now().Add(min(s.cfg.LeasePeriod, maxReportWait))
 	for {
 		err := s.node.Await(ctx, func(done func(error)) { s.node.ChangeMembers(request, done) })
 		switch refused, isRefused := errors.AsType[*replica.Refused](err); {
 		case err == nil:
 			return nil
-		case isRefused && refused.Obstacle.Kind == core.ObstacleCatchingUp && time.Now().Before(reported):
-			request.Call = randomID() // a call that has ended keeps its outcome
 		case isRefused:
 			return memberError(refused)
 		}

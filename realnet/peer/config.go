@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/realnet/address"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
@@ -25,8 +26,12 @@ type Config struct {
 	Seed        uint64          // seeds the jitter of reconnection attempts
 	Limits      guard.Limits    // resource limits, with defaults already filled in
 	Log         *slog.Logger
-	// AnswerProbes lets callers of Probe learn the cluster ID. With TLS, it requires a Rule.
-	AnswerProbes bool
+	// ProbeResponse, if not nil, returns the response to a Probe. With TLS, it requires a Rule.
+	ProbeResponse func() any
+	// HasMaster, if not nil, reports whether this node is a voter that knows a master.
+	HasMaster func() bool
+	// Called, if not nil, receives each call from a node that belongs to a cluster. It must not block.
+	Called func(core.Called)
 	// ProgramToken is the secret of the program that embeds this node, or empty. See Transport.NodeOfProgram.
 	ProgramToken string
 }

@@ -297,6 +297,7 @@ func (p *Peer) introduce(l *link, h handshake.Hello) error {
 	own := handshake.Introduction{Identity: p.t.identity(l.version)}
 	known := p.t.table.Load()
 	own.Sign(h, known.Cluster, p.incarnation())
+	own.Listing = p.listing(known, l.version)
 	if _, err := l.conn.Write(handshake.AppendIntroduction(nil, own)); err != nil {
 		return err
 	}

@@ -31,6 +31,7 @@
 //	moved.go                  closing an outgoing connection when an IP address changes
 //	listener.go, incoming.go  incoming connections: handshake, reader and throttling
 //	callers.go                detecting two processes that use the same node name
+//	called.go                 informing a node that a cluster lists it as a member
 //	recovered.go              informing the members of a replaced cluster during the handshake
 //	probe.go                  asking what runs at an address, before a node has files
 //	program.go                recognizing the programs that embed the nodes

@@ -168,6 +168,7 @@ func (t *Transport) acceptHandshake(in *incoming) *rejection {
 func (t *Transport) handleHello(in *incoming, h handshake.Hello) *rejection {
 	version, reason := t.version.agree(h)
 	why := t.checkHello(h)
+	t.noteForeignHello(in, h)
 	if why == nil && in.peer == nil && version == 0 {
 		why = t.rejectUnknown(h)
 	}
@@ -204,6 +205,7 @@ func (t *Transport) handleIntroduction(in *incoming, h handshake.Hello) (why *re
 	announced = announced.SeenFrom(in.conn.LocalAddr(), in.conn.RemoteAddr())
 	in.caller = route.Caller{Identity: intro.Identity, Announced: announced.Messaging(),
 		Proven: intro.Signed(h, t.table.Load().Cluster, t.incarnation)}
+	t.noteIntroduction(in, h, intro.Listing, address.Address{IPs: announced.IPs, MessagingPort: announced.MessagingPort}.String())
 	// An arriving node can only send. It is not dialled until the master has made it a member.
 	arrives := t.table.Load().reserves(intro.Address) && address.ValidNodeName(h.From)
 	if in.peer == nil && (in.caller.Proven || arrives) && !t.table.Load().Seats[t.self].FileOnly {
@@ -346,9 +348,7 @@ func (t *Transport) nextFrame(envs []core.Envelope, fr *frame.Reader, in *incomi
 	known := len(envs)
 	envs, err = frame.Envelopes(envs, b, in.peer.seat, t.self)
 	for i := known; i < len(envs); i++ {
-		if probe, ok := envs[i].Msg.(*core.Probe); ok {
-			probe.Address = in.caller.Address
-		}
+		envs[i].Address = in.caller.Address
 	}
 	return envs, frame.HeaderSize + 1 + len(b), err
 }

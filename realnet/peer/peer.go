@@ -52,7 +52,7 @@ type Peer struct {
 	link       *link                  // current outgoing link, or nil
 	announced  address.Address        // received on the latest link, and kept after that link has closed
 	program    handshake.TokenHash    // like announced
-	voter      core.Incarnation       // random ID of the peer's disk, or zero if it is not a voter
+	voter      core.Incarnation       // random ID of the peer's disk, or zero if the membership records none
 	callers    map[*incoming]struct{} // incoming connections that use the peer's name
 	duplicate  duplicate
 	refusal    *Refusal
@@ -117,7 +117,9 @@ func (p *Peer) enqueue(e *core.Envelope) {
 	if !encodable {
 		p.warnings.Warn("a peer's version is too old for the entries in the log: upgrade that peer", "speaks", p.version)
 	}
-	if !allowed || !encodable {
+	// The link may lead to a process that the cluster has not admitted. Only the voter's disk can use an Accept.
+	misdirected := e.Msg.Kind() == core.KindAccept && !p.routes.LinksVoter()
+	if !allowed || !encodable || misdirected {
 		p.countDropped()
 		return
 	}

@@ -76,9 +76,5 @@ func AnswerProbe(conn net.Conn, first []byte, rule *certs.PeerRule, response any
 
 // answerProbe is like AnswerProbe for a running node, and reports whether it has responded.
 func (t *Transport) answerProbe(conn net.Conn, first [4]byte) bool {
-	var response struct{ ClusterID string }
-	if !t.table.Load().Cluster.IsZero() {
-		response.ClusterID = t.cfg.ClusterID
-	}
-	return t.cfg.AnswerProbes && AnswerProbe(conn, first[:], t.cfg.Rule, response) == nil
+	return t.cfg.ProbeResponse != nil && AnswerProbe(conn, first[:], t.cfg.Rule, t.cfg.ProbeResponse()) == nil
 }

@@ -7,6 +7,7 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
@@ -83,7 +84,8 @@ type Config struct {
 	AdminListener  net.Listener
 	EtcdListener   net.Listener // requires EtcdPort to be set as well
 
-	recentReopens int // set by Server.Successor
+	recentReopens int           // set by Server.Successor
+	listenFirst   time.Duration // set by decideStart
 	// pageCache is created by the first Server and passed on by Server.Successor. The runtime would
 	// have to clear all of a second cache, which can take seconds on a busy virtual machine.
 	pageCache *tree.Cache
@@ -198,7 +200,8 @@ func (c *Config) self() int { return c.Nodes.Index(c.Name) }
 func (c *Config) coreConfig(seed uint64) core.Config {
 	cc := core.Config{ClusterID: c.ClusterID, ClusterIncarnation: c.ClusterIncarnation, Self: core.Seat(c.self()), LeasePeriod: c.LeasePeriod,
 		DiskTimeout: c.DiskTimeout, Alpha: core.DefaultAlpha, Seed: seed, BootstrapWithout: c.BootstrapWithout, Rule: c.Rule, StableFor: c.StableFor, CatchUpOnly: c.CatchUpOnly,
-		ExplicitBootstrap: c.ExplicitBootstrap, LeaseReads: c.LeaseReads, SameEndpoint: address.SameEndpoint}
+		ExplicitBootstrap: c.ExplicitBootstrap, LeaseReads: c.LeaseReads, SameEndpoint: address.SameEndpoint,
+		ListenFirst: c.listenFirst, AdmitByAddress: c.EtcdFlags}
 	for i, n := range c.Nodes {
 		if n.Name == c.Master {
 			cc.Masters = cc.Masters.With(core.Seat(i))

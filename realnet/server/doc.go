@@ -43,7 +43,7 @@
 // # Reading order
 //
 //	config.go, server.go, listen.go           configuration, startup and shutdown
-//	startup.go                                the log position that a node must reach after startup
+//	startup.go                                the decision how to start, and the log position to reach afterwards
 //	reopen.go                                 stopping in order to be reopened, and the files of a stopped node
 //	configfile.go                             the conversion of a configuration file
 //	environment.go                            the clock, connections and randomness that a simulation replaces

@@ -6,6 +6,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore/recovery"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
 
@@ -22,8 +23,11 @@ func (s *Server) startPeers(listeners []net.Listener) {
 	c := &s.cfg
 	cfg := &peer.Config{
 		ClusterID: c.ClusterID, Name: c.Name, Nodes: c.Nodes, LeasePeriod: c.LeasePeriod,
-		Dialer: s.protection.peerDialer(), Rule: c.TLS.PeerRule, AnswerProbes: c.EtcdFlags,
+		Dialer: s.protection.peerDialer(), Rule: c.TLS.PeerRule, HasMaster: s.votesForMaster, Called: s.called,
 		Seed: c.Environment.newSeed(), Limits: c.Limits, Log: c.logOf(LogPeers), ProgramToken: c.ProgramToken,
+	}
+	if c.EtcdFlags {
+		cfg.ProbeResponse = s.probeResponse
 	}
 	st := s.replica.Status(s.Clock())
 	n := &network{server: s, directory: peer.Directory{Seats: s.replica.Peers(), Reservations: st.Members.Reservations}}
@@ -33,6 +37,25 @@ func (s *Server) startPeers(listeners []net.Listener) {
 	n.send = s.peers.Send
 	s.peers.SetDirectory(n.directory)
 	s.peers.Start()
+}
+
+// votesForMaster implements peer.Config.HasMaster. The transport starts before the first status is published.
+func (s *Server) votesForMaster() bool {
+	st := s.monitor.status.Load()
+	return st != nil && st.Voter && st.Master != ""
+}
+
+// probeResponse implements peer.Config.ProbeResponse.
+func (s *Server) probeResponse() any {
+	if st := s.monitor.status.Load(); st != nil && !st.Cluster.IsZero() {
+		return recovery.Peer{ClusterID: s.cfg.ClusterID, Places: st.Places}
+	}
+	return recovery.Peer{}
+}
+
+// called implements peer.Config.Called.
+func (s *Server) called(c core.Called) {
+	_ = s.host.Do(func(r *replica.Replica, now core.Time) { r.Called(now, c) }) // a refused caller dials again
 }
 
 // SetVersion implements host.Network.

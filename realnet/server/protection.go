@@ -188,8 +188,10 @@ func (p *protection) isNode(port string, id certs.Identity) bool {
 		return id.Node
 	}
 	members := p.members.Load()
-	return id.Node && p.sharesCAs() &&
-		(p.cfg.Nodes.Find(id.Name) != nil || members.Find(id.Name) != nil || members.WasRemoved(id.Name))
+	// The certificate of a removed member is that of an ordinary client, as in etcd. Installers use it to add the
+	// machine again.
+	removed := members.WasRemoved(id.Name) && id.Name != p.cfg.Name
+	return id.Node && p.sharesCAs() && !removed && (p.cfg.Nodes.Find(id.Name) != nil || members.Find(id.Name) != nil)
 }
 
 // sharesCAs reports whether the certificates of clients and of peers are verified with the same CAs.

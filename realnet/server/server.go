@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
-	"path/filepath"
 	"sync"
 	"time"
 
@@ -92,26 +90,10 @@ func Start(cfg Config) (*Server, error) {
 	return s, nil
 }
 
-// RefuseEtcdDir returns an error if dir is a data directory of etcd. A node would ignore etcd's files,
-// and present an empty cluster to clients that expect their data.
-func RefuseEtcdDir(dir string) error {
-	for _, name := range []string{"wal", "snap"} {
-		path := filepath.Join(dir, "member", name)
-		if _, err := os.Stat(path); err == nil {
-			return fmt.Errorf("%s is a data directory of etcd (it contains %s). Next: to convert it, start all members "+
-				"with etcd's flags as in docs/guides/etcd-binary.md. Otherwise give the node a directory of its own, and "+
-				"move the data with a snapshot: see docs/guides/migrating-from-etcd.md", dir, path)
-		}
-	}
-	return nil
-}
-
 // open recovers the log and the state machine.
 func (s *Server) open() (err error) {
-	if s.cfg.Disk == nil {
-		if err := RefuseEtcdDir(s.cfg.Home); err != nil {
-			return err
-		}
+	if err := s.cfg.decideStart(); err != nil {
+		return err
 	}
 	if s.logDisk, err = s.cfg.logDisk(); err != nil {
 		return err

@@ -8,60 +8,156 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/openvstorage/arakoon-go/cmd/internal/offline"
+	"github.com/openvstorage/arakoon-go/cmd/internal/systemd"
 	"github.com/openvstorage/arakoon-go/cmd/internal/term"
 	"github.com/openvstorage/arakoon-go/core/disk"
+	"github.com/openvstorage/arakoon-go/core/tlog"
 	"github.com/openvstorage/arakoon-go/kvstore/recovery"
+	"github.com/openvstorage/arakoon-go/kvstore/startup"
+	"github.com/openvstorage/arakoon-go/realnet/address"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 	"github.com/openvstorage/arakoon-go/realnet/server"
 )
 
-// keepStoredName gives the only member of a cluster the name in its log. A Deployment passes the name of its pod, which
-// changes at each restart. In a larger cluster, another name suggests the disk of another member, and is refused later.
-func (s *settings) keepStoredName(cfg *config.Config, stored string) {
-	n := &cfg.Nodes[0]
-	if stored == "" || stored == n.Name || len(cfg.Nodes) > 1 {
-		return
+// examineDirectory gathers the facts about the node's directories that do not depend on its configuration.
+func (s *settings) examineDirectory() startup.Directory {
+	d := startup.Directory{Path: s.dataDir(), LogPath: s.tlogDir(), EtcdData: server.FindEtcdData(s.dataDir())}
+	if log, err := offline.Open(s.tlogDir(), ""); err == nil {
+		d.ClusterID, d.Name = tlog.Owner(log, ".")
 	}
-	owner := *n
-	owner.Name = stored
-	if offline.IsOnlyMember(&owner, cfg.ClusterID) {
-		s.warn("--name is %s, but the node keeps the name %s, which is in its files", n.Name, stored)
-		*n = owner
+	_, err := os.Lstat(filepath.Join(s.dataDir(), recovery.DisabledEtcdDir))
+	d.KeptEtcdData = err == nil
+	logs, _ := fs.Glob(os.DirFS(s.tlogDir()), "*.wal") // the pattern is valid
+	d.EtcdLog = len(logs) > 0
+	return d
+}
+
+// examineNodeFiles adds the facts about the files of the node that cfg describes.
+func examineNodeFiles(d *startup.Directory, cfg *config.Config) {
+	owner := cfg.Nodes[0]
+	d.HasFiles = offline.HasFiles(&owner)
+	if d.Name != "" && d.Name != owner.Name && len(cfg.Nodes) == 1 { // otherwise the costly result is not needed
+		owner.Name = d.Name
+		d.OnlyMember = offline.IsOnlyMember(&owner, d.ClusterID)
 	}
 }
 
-// beforeStart makes the decisions that depend on etcd's files and on the other members, and changes cfg accordingly.
-// ready is nil, or must be called once the node is ready.
+// startupConfig returns the part of cfg on which the start of the node depends.
+func (s *settings) startupConfig(cfg *config.Config) startup.Config {
+	self := server.NodesOf(cfg)[0]
+	return startup.Config{
+		Name: self.Name, Address: self.LogAddress(), ClusterID: cfg.ClusterID, Existing: cfg.ExplicitBootstrap,
+		Alone: len(cfg.Nodes) == 1, EtcdFlags: true, DefaultClusterID: !s.isSet("initial-cluster-token"),
+		SameEndpoint: address.SameResolvedEndpoint,
+		PeerURLs: func(text string) string {
+			a, _ := address.Parse(text) // an invalid address has no URLs
+			return strings.Join(a.URLs(a.MessagingPort, cfg.Nodes[0].TLSCert != ""), ",")
+		},
+	}
+}
+
+// beforeStart carries out the decision of package startup, and changes cfg accordingly. ready is nil, or must be
+// called once the node is ready.
 func (s *settings) beforeStart(a *term.App, cfg *config.Config, log *slog.Logger) (ready func() error, err error) {
 	ctx := cmp.Or(a.Ctx, context.Background())
 	home, err := osdisk.New(s.dataDir())
 	if err != nil {
 		return nil, err
 	}
-	offered := server.RefuseEtcdDir(s.dataDir()) != nil
-	converting, err := recovery.Converting(home)
+	if s.directory.Converting, err = recovery.Converting(home); err != nil {
+		return nil, err
+	}
+	progress := &progressLog{log: log}
+	decision, err := s.awaitDecision(ctx, cfg, progress)
 	if err != nil {
 		return nil, err
 	}
-	if !offered && !converting {
-		return nil, s.prepareOwnDirectory(ctx, cfg, log)
+	cfg.ClusterID = decision.ClusterID
+	cfg.ExplicitBootstrap = decision.ExplicitBootstrap
+	if decision.Action != startup.Convert {
+		useSpelling(&cfg.Nodes[0], server.NodesOf(cfg)[0].LogAddress(), decision.Address)
+		return nil, s.lockOutEtcd(log)
 	}
-	c := &conversion{app: a, settings: s, cfg: cfg, log: log, home: home, disabled: !offered}
+	c := &conversion{app: a, settings: s, cfg: cfg, progressLog: progress, home: home, disabled: s.directory.EtcdData == ""}
 	if err := c.run(ctx); err != nil {
 		return nil, cmp.Or(ctx.Err(), explainConversion(err, s.dataDir(), home))
 	}
 	return func() error { return recovery.FinishConversion(home) }, nil
 }
 
+// awaitDecision probes the other members for as long as the decision is to wait.
+func (s *settings) awaitDecision(ctx context.Context, cfg *config.Config, progress *progressLog) (startup.Decision, error) {
+	c := s.startupConfig(cfg)
+	decision, err := startup.Decide(c, s.directory, nil)
+	if err != nil || decision.Action != startup.Wait {
+		return decision, err
+	}
+	rc, err := server.ConfigOf(cfg, &cfg.Nodes[0])
+	if err != nil {
+		return decision, err
+	}
+	prober, err := server.NewProber(rc)
+	if err != nil {
+		return decision, nil // starting the node reports the same error, with its exit status
+	}
+	for ; ctx.Err() == nil; time.Sleep(probeInterval) {
+		peers := prober.Ask(ctx, rc.Nodes[1:])
+		if decision, err = startup.Decide(c, s.directory, peers); err != nil || decision.Action != startup.Wait {
+			return decision, err
+		}
+		progress.report("this node has no data, and waits for a running member of the cluster that it must join: " +
+			describePeers(peers, "it has no cluster") + ". Next: check that its disk is mounted and that the other members " +
+			"are running. Only if the cluster has never run, restart all members with --initial-cluster-state new")
+	}
+	return decision, ctx.Err()
+}
+
+// useSpelling makes the node, whose address is own, advertise the hosts of the recorded address instead, unless
+// the cluster recognizes its own. The cluster resolves no names.
+func useSpelling(n *config.Node, own, recorded string) {
+	if a, err := address.Parse(recorded); err == nil && recorded != "" && !address.SameEndpoint(own, recorded) {
+		n.IPs = slices.Clone(a.IPs)
+	}
+}
+
+// describePeers lists the peers with their problems. reason describes a peer that has responded.
+func describePeers(peers []recovery.Peer, reason string) string {
+	var names []string
+	for _, p := range peers {
+		names = append(names, fmt.Sprintf("%s (%s)", p.Name, cmp.Or(p.Problem, reason)))
+	}
+	return strings.Join(names, ", ")
+}
+
+// progressLog logs the state of a node that has not opened its ports yet.
+type progressLog struct {
+	log        *slog.Logger
+	lastReport string
+	reportedAt time.Time
+}
+
+// report logs the state if it has changed, and from time to time. It also keeps systemd from stopping a node that
+// converts a large database.
+func (p *progressLog) report(state string) {
+	if state != p.lastReport || time.Since(p.reportedAt) >= reportInterval {
+		p.log.Info(state)
+		systemd.ExtendStart(state, 6*reportInterval)
+		p.lastReport = state
+		p.reportedAt = time.Now()
+	}
+}
+
 // explainConversion adds the state of the data directory to an error, before its next step.
 func explainConversion(err error, dir string, home disk.Disk) error {
 	state := "Nothing was changed"
 	switch begun, _ := recovery.Converting(home); { // the directory was readable a moment ago
-	case server.RefuseEtcdDir(dir) == nil:
+	case server.FindEtcdData(dir) == "":
 		state = "The conversion has begun, and docs/guides/etcd-binary.md explains how to go back to etcd"
 	case begun:
 		state = "etcd can still start on the directory"
@@ -73,55 +169,11 @@ func explainConversion(err error, dir string, home disk.Disk) error {
 	return fmt.Errorf("cannot convert etcd's data in %s: %s. %s. Next: %s", dir, cause, state, next)
 }
 
-// refuseEtcdRemains returns an error if the directories of an empty node hold files of etcd that it cannot convert.
-// The node would otherwise serve an empty store to clients that expect their data.
-func (s *settings) refuseEtcdRemains() error {
-	kept := filepath.Join(s.dataDir(), recovery.DisabledEtcdDir)
-	if _, err := os.Lstat(kept); err == nil {
-		return fmt.Errorf("%s holds etcd's data from before a conversion, but the node has no files of its own. "+
-			"Next: to join the running members, move it away. To use that data, go back as in docs/guides/etcd-binary.md", kept)
-	}
-	if logs, _ := fs.Glob(os.DirFS(s.tlogDir()), "*.wal"); len(logs) > 0 { // the pattern is valid
-		return fmt.Errorf("%s holds etcd's log, but %s has no database. Next: check that its disk is mounted. "+
-			"To start this member empty, move the log away", s.tlogDir(), s.dataDir())
-	}
-	return nil
-}
-
-// prepareOwnDirectory prepares the start of a node that has no data of etcd.
-func (s *settings) prepareOwnDirectory(ctx context.Context, cfg *config.Config, log *slog.Logger) error {
-	if !offline.HasFiles(&cfg.Nodes[0]) {
-		if err := s.refuseEtcdRemains(); err != nil {
-			return err
-		}
-	}
-	if !s.hasLog {
-		if err := askPeers(ctx, cfg); err != nil {
-			return err
-		}
-	}
+func (s *settings) lockOutEtcd(log *slog.Logger) error {
 	created, err := offline.LockOutEtcd(s.dataDir())
-	if created && s.hasLog {
+	if created && s.directory.ClusterID != "" {
 		log.Warn(fmt.Sprintf("the node keeps its data although %s/member was missing, as it is after an upgrade from "+
 			"0.3.0. Unlike with etcd, only removing the whole directory empties a member", s.dataDir()))
-	}
-	return err
-}
-
-// askPeers returns an error if other members hold etcd's data. A node that joins an existing cluster takes over the token of
-// that cluster, because etcd ignores the flag for such a node, and installers therefore omit it.
-func askPeers(ctx context.Context, cfg *config.Config) error {
-	rc, err := server.ConfigOf(cfg, &cfg.Nodes[0])
-	if err != nil {
-		return err
-	}
-	prober, err := server.NewProber(rc)
-	if err != nil {
-		return nil // starting the node reports the same error, with its exit status
-	}
-	running, err := recovery.ClusterOfPeers(prober.Ask(ctx, rc.Nodes[1:]))
-	if cfg.ExplicitBootstrap {
-		cfg.ClusterID = cmp.Or(running, cfg.ClusterID)
 	}
 	return err
 }

@@ -7,18 +7,16 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
-	"path/filepath"
 	"runtime"
 	"slices"
 
 	"github.com/spf13/cobra"
 
-	"github.com/openvstorage/arakoon-go/cmd/internal/offline"
 	"github.com/openvstorage/arakoon-go/cmd/internal/serve"
 	"github.com/openvstorage/arakoon-go/cmd/internal/term"
-	"github.com/openvstorage/arakoon-go/core/tlog"
 	"github.com/openvstorage/arakoon-go/docs"
-	"github.com/openvstorage/arakoon-go/kvstore/recovery"
+	"github.com/openvstorage/arakoon-go/kvstore/startup"
+	"github.com/openvstorage/arakoon-go/realnet/address"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/safepath"
 )
@@ -63,22 +61,21 @@ mapped, ignored or refused. The global flags of arakoon do not apply.`,
 
 // prepare returns the configuration of the node, and creates its directories and certificates.
 func prepare(s *settings) (*config.Config, error) {
-	var m machine
+	d := &s.directory
+	*d = s.examineDirectory()
+	m := machine{hasData: d.ClusterID != "" || d.EtcdData != "" || d.KeptEtcdData, resolve: address.Resolve}
 	m.hostname, _ = os.Hostname() // cannot fail on Linux and macOS
-	var storedName string
-	if d, err := offline.Open(s.tlogDir(), ""); err == nil {
-		m.clusterID, storedName = tlog.Owner(d, ".")
-	}
-	for _, name := range []string{recovery.EtcdDir, recovery.DisabledEtcdDir} {
-		_, err := os.Stat(filepath.Join(s.dataDir(), name, "snap"))
-		m.hasEtcdData = m.hasEtcdData || err == nil
-	}
 	cfg, err := s.translate(m)
 	if err != nil {
 		return nil, err
 	}
-	s.keepStoredName(cfg, storedName)
-	s.hasLog = m.clusterID != ""
+	examineNodeFiles(d, cfg)
+	// The name is needed before the log is open. beforeStart carries out the rest of the decision, or reports its error.
+	decision, _ := startup.Decide(s.startupConfig(cfg), *d, nil)
+	if n := &cfg.Nodes[0]; n.Name != decision.Name {
+		s.warn("--name is %s, but the node keeps the name %s, which is in its files", n.Name, decision.Name)
+		n.Name = decision.Name
+	}
 	return cfg, s.createFiles()
 }
 

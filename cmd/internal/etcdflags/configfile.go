@@ -138,5 +138,5 @@ func (s *settings) setFromFile(name, key string, node *yaml.Node) error {
 	if strings.HasSuffix(name, "watch-progress-notify-interval") && node.ShortTag() == "!!int" {
 		values[0] += "ns"
 	}
-	return f.Value.Set(strings.Join(values, ","))
+	return s.flags.Set(f.Name, strings.Join(values, ","))
 }

@@ -1,22 +1,17 @@
 package etcdflags
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
-	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/cmd/internal/backupcmd"
 	"github.com/openvstorage/arakoon-go/cmd/internal/datafile"
-	"github.com/openvstorage/arakoon-go/cmd/internal/systemd"
 	"github.com/openvstorage/arakoon-go/cmd/internal/term"
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
@@ -32,7 +27,7 @@ const (
 	// refusalDelay is the time for which a member that refuses still responds to probes. Without it, the other
 	// members would wait for its offer instead of refusing too.
 	refusalDelay = 10 * probeInterval
-	// reportInterval is the time after which a converting node repeats its state in the log.
+	// reportInterval is the time after which a waiting or converting node repeats its state in the log.
 	reportInterval = 10 * time.Second
 )
 
@@ -46,12 +41,10 @@ type conversion struct {
 	app      *term.App
 	settings *settings
 	cfg      *config.Config
-	log      *slog.Logger
 	home     disk.Disk
 	disabled bool // a previous process has renamed etcd's directory
 
-	lastReport string
-	reportedAt time.Time
+	*progressLog
 }
 
 // run converts etcd's directory, or waits for the member that does. Afterwards, cfg describes the node that must start.
@@ -67,7 +60,7 @@ func (c *conversion) run(ctx context.Context) error {
 		path = filepath.Join(s.dataDir(), recovery.EtcdDir)
 	}
 	progress := func(step recovery.Step, _, _ int64) error {
-		c.report(stepNames[step])
+		c.reportStep(stepNames[step])
 		return ctx.Err()
 	}
 	db, err := backupcmd.OpenEtcdDatabase(filepath.Join(path, "snap", "db"))
@@ -80,7 +73,6 @@ func (c *conversion) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	c.cfg.ExplicitBootstrap = true // the flags of a cluster's first member often name only that member
 	rc, err := server.ConfigOf(c.cfg, &c.cfg.Nodes[0])
 	if err != nil {
 		return err
@@ -141,7 +133,7 @@ func (c *conversion) exchange(ctx context.Context, state *recovery.Conversion, r
 			c.log.Info("starting in the converted cluster. etcd's files are kept in " + recovery.DisabledEtcdDir)
 			return nil
 		}
-		c.report(describeWait(verdict))
+		c.reportStep(describeWait(verdict))
 	}
 	return ctx.Err()
 }
@@ -150,21 +142,8 @@ func describeWait(v recovery.Verdict) string {
 	if len(v.Missing) == 0 {
 		return "waiting for " + v.Founder + ", whose database was chosen"
 	}
-	var names []string
-	for _, p := range v.Missing {
-		names = append(names, fmt.Sprintf("%s (%s)", p.Name, cmp.Or(p.Problem, "it runs without etcd's data")))
-	}
-	return "waiting until all members run Arakoon on their etcd directories. Missing: " + strings.Join(names, ", ") +
-		". If a member is lost, see docs/guides/etcd-binary.md"
+	return "waiting until all members run Arakoon on their etcd directories. Missing: " +
+		describePeers(v.Missing, "it runs without etcd's data") + ". If a member is lost, see docs/guides/etcd-binary.md"
 }
 
-// report logs the state of the conversion if it has changed, and from time to time. It also keeps systemd from
-// stopping a node that converts a large database.
-func (c *conversion) report(state string) {
-	if state != c.lastReport || time.Since(c.reportedAt) >= reportInterval {
-		c.log.Info("converting etcd's data: " + state)
-		systemd.ExtendStart(state, 6*reportInterval)
-		c.lastReport = state
-		c.reportedAt = time.Now()
-	}
-}
+func (c *conversion) reportStep(state string) { c.report("converting etcd's data: " + state) }

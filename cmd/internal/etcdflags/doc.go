@@ -10,7 +10,7 @@
 //	urls.go        the part of the translation for members and addresses
 //	tls.go         the part of the translation for TLS
 //	selfsigned.go  the certificates of --auto-tls and --peer-auto-tls
-//	check.go       the decisions that depend on files and on the other members
+//	check.go       the facts for package startup, and carrying out its decision
 //	etcddir.go     reading the data directory of etcd
 //	convert.go     converting that directory together with the other members
 //	command.go     the command, which passes the result to package serve

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/openvstorage/arakoon-go/kvstore/startup"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
@@ -19,7 +20,7 @@ type settings struct {
 	flags      *flag.FlagSet
 	lists      map[string][]string // the elements of each list in a configuration file
 	selfSigned []selfSigned        // certificates that must be created
-	hasLog     bool                // the node has a transaction log
+	directory  startup.Directory   // set by prepare
 	warnings   []string
 	err        error // the first error
 }
@@ -108,6 +109,12 @@ func (s *settings) get(name string) string {
 
 // changed reports whether the value of a flag differs from the default.
 func (s *settings) changed(name string) bool { return s.get(name) != s.flags.Lookup(name).DefValue }
+
+// isSet reports whether a flag was given a value, even if that is the default.
+func (s *settings) isSet(name string) (set bool) {
+	s.flags.Visit(func(f *flag.Flag) { set = set || f.Name == name && f.Value.String() != "" })
+	return set
+}
 
 // list returns the elements of a comma-separated value.
 func (s *settings) list(name string) []string {

@@ -17,9 +17,8 @@ import (
 // machine holds the facts about this machine on which the translation depends.
 type machine struct {
 	hostname string
-	// clusterID is the ID in the node's transaction log, or empty if the node has no log.
-	clusterID   string
-	hasEtcdData bool // etcd has run in the data directory
+	hasData  bool                       // etcd or Arakoon has run in the data directory
+	resolve  func(host string) []string // see address.Resolve
 }
 
 const (
@@ -44,14 +43,14 @@ func (s *settings) walDir() string {
 }
 
 // translate returns the configuration that the flags describe, whose first node is the local one. It performs no
-// I/O. The result does not pass through the format of a configuration file, in which a path cannot have spaces.
+// I/O except through m. The result does not pass through the format of a configuration file, in which a path cannot have spaces.
 func (s *settings) translate(m machine) (*config.Config, error) {
 	s.reportUnmapped()
 	lease := s.number("election-timeout", config.RangeOf("lease_period_ms"))
 	quota := s.quota()
 	cfg := &config.Config{
 		File:      "FILE", // a placeholder, which advice.ForEtcdFlags replaces
-		ClusterID: cmp.Or(m.clusterID, s.get("initial-cluster-token")),
+		ClusterID: s.get("initial-cluster-token"),
 		Settings: config.Settings{
 			ExplicitBootstrap: choose(s, "initial-cluster-state", map[string]bool{"new": false, "existing": true}),
 			LeasePeriod:       cmp.Or(time.Duration(lease)*time.Millisecond, core.FastLease),
@@ -71,7 +70,7 @@ func (s *settings) translate(m machine) (*config.Config, error) {
 	}
 	s.translateTLS(cfg, m.hostname)
 	s.translateClientURLs(cfg, m.hostname)
-	s.translateMembers(cfg, m.clusterID != "" || m.hasEtcdData)
+	s.translateMembers(cfg, m)
 	return cfg, s.err
 }
 
@@ -84,6 +83,7 @@ func (s *settings) localNode() config.Node {
 		LogLevel:  choose(s, "log-level", logLevels),
 		NodeSettings: config.NodeSettings{
 			EtcdFlags:    true,
+			NamesPeerURL: s.changed("initial-cluster"),
 			EtcdProgress: s.duration("watch-progress-notify-interval", "", 100*time.Millisecond, time.Hour),
 			Reporting:    config.Off,
 			MaxLearners:  uint8(s.number("max-learners", config.Range{Min: 1, Max: core.MaxMembers})),

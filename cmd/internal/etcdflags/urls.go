@@ -120,7 +120,7 @@ func (s *settings) translateClientURLs(cfg *config.Config, hostname string) {
 
 // translateMembers adds the other members to cfg, and sets the peer addresses of all members. Once the node
 // has a log, the log defines the membership, and --initial-cluster may be outdated or missing.
-func (s *settings) translateMembers(cfg *config.Config, hasLog bool) {
+func (s *settings) translateMembers(cfg *config.Config, m machine) {
 	const cluster, advertise = "initial-cluster", "initial-advertise-peer-urls"
 	for _, member := range s.list(cluster) {
 		name, text, _ := strings.Cut(member, "=")
@@ -139,7 +139,7 @@ func (s *settings) translateMembers(cfg *config.Config, hasLog bool) {
 			s.fail("listen-peer-urls", "http and https cannot be mixed. Use one scheme for all peers")
 		}
 	}
-	if len(self.IPs) == 0 && len(cfg.Nodes) > 1 && !hasLog {
+	if len(self.IPs) == 0 && len(cfg.Nodes) > 1 && !m.hasData {
 		s.fail(cluster, "the list lacks this node. Add %s, or correct --name", self.Name)
 	}
 	source := advertise
@@ -147,15 +147,41 @@ func (s *settings) translateMembers(cfg *config.Config, hasLog bool) {
 		source = "listen-peer-urls" // a member whose initial flags were removed most likely has this address
 	}
 	if len(self.IPs) == 0 || s.changed(advertise) {
+		listed := *self
 		self.IPs = nil
 		for _, e := range s.endpoints(source) {
 			s.addPeerURL(self, source, e)
+		}
+		// A node that lists only itself must keep the spelling of release 0.4.0, or it would take itself for a copy.
+		if listed.MessagingPort == self.MessagingPort && len(cfg.Nodes) > 1 {
+			self.IPs = chooseSpelling(listed.IPs, self.IPs, m.resolve)
 		}
 	}
 	if len(cfg.Nodes) == 1 && slices.ContainsFunc(self.IPs, address.Wildcard) {
 		self.IPs = []string{"localhost"} // no peer dials a single node
 	}
 	s.completeMembers(cfg)
+}
+
+// chooseSpelling returns the hosts that the node advertises, given those of its entry in --initial-cluster and those of
+// --initial-advertise-peer-urls. Like etcd, it prefers the entry if both lead to the same address. A pod often has
+// a lasting name in the first flag and its current IP address in the second, and must be recognized with its next one.
+//
+// If a name cannot be resolved, the node may have moved or the DNS server may be down, so it advertises all hosts.
+func chooseSpelling(listed, advertised []string, resolve func(host string) []string) []string {
+	if len(listed) == 0 || sameElements(listed, advertised) {
+		return advertised
+	}
+	entry := resolve(listed[0])
+	own := resolve(advertised[0])
+	switch {
+	case len(entry) == 0 || len(own) == 0:
+		return slices.Compact(slices.Sorted(slices.Values(slices.Concat(listed, advertised))))
+	case len(listed) == len(advertised) && slices.ContainsFunc(entry, func(ip string) bool { return slices.Contains(own, ip) }):
+		return listed
+	default:
+		return advertised
+	}
 }
 
 const nameRule = `Use letters, digits, dots and the characters - _ :, but not the name "global"`

@@ -54,26 +54,22 @@ func (r *runningNode) announceLikeEtcd(ready func() error) {
 	}
 }
 
-// removalGrace is how long a removed node keeps running without receiving an entry. It lets the call that has
-// removed the node return, and lets a node that was added again find a peer that knows this.
-const removalGrace = 2 * time.Second
+// removalPoll is the interval at which a node checks its status for a removal.
+const removalPoll = 200 * time.Millisecond
 
 // removed returns a channel that is closed when a node with etcd's flags has been removed from its cluster, because
-// etcd then exits. A node without data keeps waiting, because its name may be about to be added again.
+// etcd then exits.
 func (r *runningNode) removed() <-chan struct{} {
 	if r.options.Etcd == nil {
 		return nil
 	}
 	removed := make(chan struct{})
 	go func() {
-		before := r.status()
-		for !r.stopsWithin(removalGrace) {
-			now := r.status()
-			if before.NotifiedOfRemoval && now.NotifiedOfRemoval && before.Commit == now.Commit && !now.Cluster.IsZero() {
+		for !r.stopsWithin(removalPoll) {
+			if r.status().RemovedForGood {
 				close(removed)
 				return
 			}
-			before = now
 		}
 	}()
 	return removed

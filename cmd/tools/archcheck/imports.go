@@ -62,7 +62,7 @@ var (
 	stateMachine = newLayer("kvstore/...",
 		"the state machine depends only on the basic protocol types and the disk, not on the log or the replica",
 		protocol, coreSupport, commandTypes, mvccStore)
-	recovery = newLayer("kvstore/advice kvstore/archive/... kvstore/recovery",
+	recovery = newLayer("kvstore/advice kvstore/archive/... kvstore/recovery kvstore/startup",
 		"the simulator, the server and the commands share this code, so it must not depend on any of them",
 		protocol, coreSupport, replica, commandTypes, mvccStore, stateMachine)
 	models = newLayer("model/...",

@@ -8,6 +8,7 @@
 // If the nodes agree on a version, they continue with:
 //
 //	dialler   introduction  0 u8, disk, proof, address
+//	                        or 128 u8, disk, proof, address, listener's recorded address, has master u8
 //	listener  introduction  refusal u8 (0 if accepted), disk, zeros, address,
 //	                        a hash of 32 bytes only if embedded in a program, 1 u8 only if recovered
 //

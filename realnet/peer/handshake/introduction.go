@@ -57,7 +57,18 @@ type Introduction struct {
 	Recovered bool
 	// Program is set by a listener that runs inside a program, from protocol version 8.
 	Program TokenHash
+	// Listing is set by a dialler whose cluster has the listener as a member, from protocol version 9.
+	Listing Listing
 }
+
+// Listing describes the listener as a member of the dialler's cluster. The zero value means that there is none.
+type Listing struct {
+	Address   string // recorded address of the listener
+	HasMaster bool   // the dialler is a voter that knows a master
+}
+
+// hasListing takes the place of the refusal in the introduction of a dialler if a Listing follows the address.
+const hasListing = 0x80
 
 // TokenHash is the SHA-256 hash of a secret token. The zero value means that there is no token.
 type TokenHash [sha256.Size]byte
@@ -82,6 +93,10 @@ func (in *Introduction) Signed(h Hello, cluster, own core.Incarnation) bool {
 // AppendIntroduction appends the wire encoding of in to dst.
 func AppendIntroduction(dst []byte, in Introduction) []byte {
 	b := le.AppendText(slices.Concat([]byte{byte(in.Refusal)}, in.Disk[:], in.Proof[:]), in.Address)
+	if in.Listing.Address != "" {
+		b[0] = hasListing
+		b = le.AppendBool(le.AppendText(b, in.Listing.Address), in.Listing.HasMaster)
+	}
 	if in.Program != (TokenHash{}) {
 		b = append(b, in.Program[:]...)
 	}
@@ -102,6 +117,11 @@ func ReadIntroduction(src io.Reader) (in Introduction, err error) {
 	copy(in.Disk[:], r.Take(len(in.Disk)))
 	copy(in.Proof[:], r.Take(len(in.Proof)))
 	in.Address = r.Text()
+	if in.Refusal == hasListing {
+		in.Refusal = Accepted
+		in.Listing = Listing{Address: r.Text(), HasMaster: r.Bool()}
+		r.Failed = r.Failed || in.Listing.Address == ""
+	}
 	if len(r.Rest) >= len(in.Program) {
 		copy(in.Program[:], r.Take(len(in.Program)))
 	}

@@ -47,8 +47,8 @@ type Known struct {
 	// FileOnly is set if no address other than those in File may be dialled or accepted.
 	FileOnly bool
 	Member   bool
-	// Voter identifies the disk with which the peer votes. It is zero if the peer is not a voter or
-	// its disk is unknown.
+	// Voter identifies the disk with which the peer votes, or with which a learner has been admitted. It is
+	// zero if the membership records no disk.
 	Voter   handshake.Fingerprint
 	Retired []handshake.Fingerprint
 }
@@ -97,6 +97,9 @@ func (t *Table) Learn(k Known) {
 // Link returns the current link, or nil if there is none.
 func (t *Table) Link() *Link { return t.link }
 
+// LinksVoter reports whether there is a link that may lead to the voter's disk.
+func (t *Table) LinksVoter() bool { return t.link != nil && t.mayBeVoter(t.link.Disk) }
+
 // Candidates returns the addresses of origin s that should be dialled now.
 func (t *Table) Candidates(s Origin, now time.Time) []string {
 	if !t.mayImprove(s, now) {
@@ -113,7 +116,7 @@ func (t *Table) mayImprove(s Origin, now time.Time) bool {
 	switch {
 	case t.known.FileOnly && s != File:
 		return false
-	case t.link != nil && t.mayBeVoter(t.link.Disk):
+	case t.LinksVoter():
 		return s < t.originOf(t.link.Dialled)
 	case s <= Log:
 		return true
