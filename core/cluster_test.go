@@ -264,10 +264,8 @@ func (c *cluster) deliver(h *host, env Envelope) {
 	if h.node.SeatOf(sender) == NoSeat {
 		c.step(h, AddPeer{sender})
 	}
-	if probe, ok := env.Msg.(*Probe); ok {
-		from := &c.hosts[env.From].cfg
-		env.Msg = &Probe{ProcessID: probe.ProcessID, Address: from.Seats[from.Self].Address}
-	}
+	from := &c.hosts[env.From].cfg
+	env.Address = from.Seats[from.Self].Address
 	env.From, env.To = h.node.SeatOf(sender), h.cfg.Self
 	c.step(h, Deliver{Envelope: env})
 }

@@ -33,7 +33,7 @@ func samples() []Message {
 		&SnapshotFetch{Instance: 8, After: []byte("key"), Number: 3, Ahead: 2, Continues: true},
 		&SnapshotChunk{Instance: 8, Done: true, After: 10, Manifest: []byte("m"), Bytes: []byte("entries"), Number: 3},
 		&Report{7, 2, true, true, "address", []Digest{{3, DigestContent, [16]byte{2}}}}, &ReportReply{9, []Digest{{3, DigestChain, [16]byte{1}}}},
-		&Renew{b, 3, time.Second, 4}, &Renewed{b, 3}, &Removal{9}, &Compare{1, 2, true}, &CompareReply{1, 2, true, 3},
+		&Renew{b, 3, time.Second, 4}, &Renewed{b, 3}, &Removal{Commit: 9}, &Compare{1, 2, true}, &CompareReply{1, 2, true, 3},
 		&Obsolete{Incarnation{7}, true}, &Loss{7, b},
 		&Forward{B: b, Origin: 1, Floor: 2, First: 3, Updates: [][]byte{[]byte("x"), []byte("yz")},
 			Demands: []Demand{{Client: "user a", Conn: 5, Cost: 6, Work: 7}, {}}},
@@ -41,8 +41,9 @@ func samples() []Message {
 		&ForwardReply{B: b, Origin: 1, Poll: 2, First: 3, Statuses: []byte{4, 5}},
 		&SpaceReport{1}, &DiscardRequest{Ticket{1, 2}, 3}, &IntactQuery{Ticket{1, 2}, 3}, &IntactReply{Ticket{1, 2}}, &DiscardPermit{Ticket{1, 2}, 3, 4, 5},
 		&LogHold{1}, &LogRead{Ticket{1, 2}, 3, 4, 5}, &LogReadReply{Ticket{1, 2}, entries},
-		&MemberCall{5, MemberRequest{Op: MemberOpReserve, Call: 6, MaxLearners: 1,
-			Node: Member{EtcdID: 7, Address: "at d", WantsVote: true}}}, &MemberReply{6, ReasonRefused, ObstacleTooLarge},
+		&MemberCall{Base: 5, Request: MemberRequest{Op: MemberOpReserve, Call: 6, MaxLearners: 1,
+			Node: Member{EtcdID: 7, Address: "at d", WantsVote: true}}},
+		&MemberReply{Call: 6, Reason: ReasonRefused, Obstacle: ObstacleTooLarge},
 		&Confirm{b1, 2, 3}, &Confirmed{b1, 2, 3}, &ReadIndex{Origin: 1, Number: 2}, &ReadIndexReply{1, 2, 3},
 		&Query{Origin: 1, Items: []QueryItem{{2, []byte("query")}, {3, []byte("q")}}},
 		&QueryReply{1, []QueryItem{{2, []byte("result")}}}}
@@ -56,6 +57,22 @@ func enveloped(msg Message) Envelope {
 		env.Clock = 7
 	}
 	return env
+}
+
+func TestEnvelope_TheFieldsOfVersion9RoundTrip(t *testing.T) {
+	member := Member{Admitted: Incarnation{4}, Former: "at c"}
+	for _, msg := range []Message{
+		&Removal{Commit: 9, Unadmitted: true},
+		&MemberCall{Request: MemberRequest{Node: member}, Ballot: Ballot{3, 2}, Inherited: true},
+		&MemberReply{Ballot: Ballot{3, 2}},
+	} {
+		env := enveloped(msg)
+		env.Version = placesSince
+		env.HeldID = 5
+		decoded, err := DecodeEnvelope(AppendEnvelope(nil, &env))
+		require.NoError(t, err)
+		require.Equal(t, env, decoded)
+	}
 }
 
 func TestEnvelope_EveryKindRoundTrips(t *testing.T) {

@@ -200,10 +200,9 @@ func (n *Node) tickIdentity() {
 }
 
 func (n *Node) probeAll() {
+	known := n.identity.voters | n.callers()
 	for seat := range Seat(len(n.cfg.Seats)) {
-		// The only peers of a node that lists only itself are those that have called it.
-		mayHaveGenesis := !n.cfg.Seats[seat].Learner || n.identity.voters.Has(seat) || n.listsOnlyItself()
-		if seat != n.cfg.Self && mayHaveGenesis {
+		if seat != n.cfg.Self && (!n.cfg.Seats[seat].Learner || known.Has(seat)) {
 			n.send(seat, &Probe{ProcessID: n.cfg.ProcessID})
 		}
 	}

@@ -132,14 +132,15 @@ func (n *Node) freshApplicant(seat Seat) *applicant {
 	return nil
 }
 
-// withReportedDisk returns m with the disk that has reported under its name. A disk that has lost its vote to a
-// replacement is not recorded, because only an operator may admit it again.
+// withReportedDisk returns m with the disk that has reported under its name. For a voter, that requires its own
+// disk to be silent. A disk that has lost its vote is not recorded, because only an operator may admit it again.
 func (n *Node) withReportedDisk(m Member) Member {
-	a := n.freshApplicant(n.SeatOf(m.Name))
+	seat := n.SeatOf(m.Name)
+	a := n.freshApplicant(seat)
 	if a == nil || a.disk == m.Incarnation || !n.guardsPlaces() {
 		return m
 	}
-	if m.ID == 0 || !slices.Contains(n.members.Retired, a.disk) {
+	if m.ID == 0 || n.lostFor(seat, n.cfg.LeasePeriod/2) && !slices.Contains(n.members.Retired, a.disk) {
 		m.Admitted = a.disk
 	}
 	return m

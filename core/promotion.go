@@ -81,11 +81,11 @@ func (c *Config) withAdvertised(m Member, address string) Member {
 }
 
 // tickReport sends a periodic Report to every node that might be the master. This includes the
-// voters in the configuration file, because the membership known to this node may be long out of
-// date.
+// voters in the configuration file and the members that have called, because the membership known to
+// this node may be long out of date.
 func (n *Node) tickReport() {
 	if n.now >= n.reportWake() {
-		n.sendReport(n.sources() | n.cfg.voters())
+		n.sendReport(n.sources() | n.cfg.voters() | n.callers())
 	}
 }
 

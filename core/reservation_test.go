@@ -38,6 +38,12 @@ func reservationOf(id uint64, name string, voter bool) MemberRequest {
 	return MemberRequest{Op: MemberOpReserve, Node: Member{EtcdID: id, Address: "at " + name, WantsVote: voter}}
 }
 
+func (c *cluster) listedID(name string) uint64 { return c.elect().node.Membership().ListedIDOf(name) }
+
+func moveRequest(id uint64, to string) MemberRequest {
+	return MemberRequest{Op: MemberOpMove, Node: Member{EtcdID: id, Address: to}}
+}
+
 func listedRequest(op MemberOp, id uint64) MemberRequest {
 	return MemberRequest{Op: op, Node: Member{EtcdID: id}}
 }
@@ -56,7 +62,6 @@ func TestReservation_SurvivesItsMasterAndBecomesAVoterWithTheSameID(t *testing.T
 	m := c.elect().node.Membership()
 	require.Empty(t, m.Reservations)
 	require.Equal(t, Member{Name: "d", ID: 4, Incarnation: d.cfg.Incarnation, Address: "at d", EtcdID: 7}, *m.Voter("d"))
-	require.Equal(t, NameID("a"), m.ListedIDOf("a"))
 
 	c.start(old)
 	c.newDisk(d)
@@ -102,14 +107,9 @@ func TestReservation_IsMovedAndRemoved(t *testing.T) {
 	c := bootstrapped(t, "a b c")
 	h := c.followers()[0]
 	c.callSucceeds(h, reservationOf(0x1f, "d", true))
-	move := func(id uint64, to string) MemberRequest {
-		return MemberRequest{Op: MemberOpMove, Node: Member{EtcdID: id, Address: to}}
-	}
-	c.callIsRefused(h, move(0x1f, "at a"), ObstacleSameAddress)
-	c.callIsRefused(h, move(NameID("a"), "at d"), ObstacleSameAddress)
-	c.callSucceeds(h, move(NameID("a"), "at x"))
-	c.callSucceeds(h, move(0x1f, "at e"))
-	require.Equal(t, "at a", h.node.Membership().Voter("a").Address)
+	c.callIsRefused(h, moveRequest(0x1f, "at a"), ObstacleSameAddress)
+	c.callIsRefused(h, moveRequest(c.listedID("a"), "at d"), ObstacleSameAddress)
+	c.callSucceeds(h, moveRequest(0x1f, "at e"))
 	require.Equal(t, []Member{{EtcdID: 0x1f, Address: "at e", WantsVote: true}}, h.node.Membership().Reservations)
 	c.must(MemberOpRemove, "1f", "")
 	require.Empty(t, c.elect().node.Membership().Reservations)
@@ -134,7 +134,7 @@ func TestReservation_ARemovedNodeReturnsOnlyWithAnEmptyDisk(t *testing.T) {
 	c := bootstrapped(t, "a b c")
 	h := c.followers()[0]
 	h.down = true // it will start as a voter, which probes its peers as an empty node does
-	c.callSucceeds(c.elect(), listedRequest(MemberOpRemove, NameID(h.name())))
+	c.callSucceeds(c.elect(), listedRequest(MemberOpRemove, c.listedID(h.name())))
 	c.callSucceeds(c.elect(), reservationOf(7, h.name(), true))
 	h.cfg.ProcessID++
 	c.start(h)
@@ -153,7 +153,7 @@ func TestMemberCall_ANodeRemovesItselfAndIsThenNotNeeded(t *testing.T) {
 		for k := range 2 {
 			c := bootstrapped(t, list)
 			h := c.hosts[k]
-			c.callSucceeds(h, MemberRequest{Op: MemberOpRemove, Node: Member{Name: h.name(), EtcdID: NameID(h.name())}})
+			c.callSucceeds(h, MemberRequest{Op: MemberOpRemove, Node: Member{Name: h.name(), EtcdID: c.listedID(h.name())}})
 			h.down = true
 			c.wires = nil
 			c.update()
@@ -164,7 +164,7 @@ func TestMemberCall_ANodeRemovesItselfAndIsThenNotNeeded(t *testing.T) {
 func TestMemberCall_TheLastVoterIsRemovedOnlyAfterItsSuccessorHasArrived(t *testing.T) {
 	c := bootstrapped(t, "a")
 	a := c.elect()
-	removal := MemberRequest{Op: MemberOpRemove, Node: Member{Name: "a", EtcdID: NameID("a")}}
+	removal := MemberRequest{Op: MemberOpRemove, Node: Member{Name: "a", EtcdID: c.listedID("a")}}
 	c.callSucceeds(a, reservationOf(7, "b", true))
 	c.callIsRefused(a, removal, ObstacleLastVoter)
 	b := c.boot("b", "a b")

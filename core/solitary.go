@@ -76,6 +76,16 @@ func (n *Node) onCalledWithoutVote(c Called, ownCluster bool) {
 	}
 }
 
+// callers returns the peers through which this node may join or catch up because they have called it.
+func (n *Node) callers() (seats SeatSet) {
+	for seat := range Seat(len(n.learner.peers)) {
+		if n.learner.peers[seat].calledFrom != "" {
+			seats = seats.With(seat)
+		}
+	}
+	return seats
+}
+
 // FoundedAlone reports whether this node lists only itself and has bootstrapped its cluster with its current disk,
 // and no operator has confirmed that. A call from another cluster then suggests that it has lost an earlier disk.
 func (n *Node) FoundedAlone() bool {

@@ -112,7 +112,7 @@ func TestVersion_WaitsForASilentVoterAndNotForAWipedOne(t *testing.T) {
 func TestNewerError_NamesTheNextStep(t *testing.T) {
 	newer := append([]byte{settingVersion + 1, Version + 1, 7, 0, 0, 0, 0, 0, 0, 0}, "what nobody knows yet"...)
 	_, err := DecodeSetting(newer)
-	require.EqualError(t, err, "this cluster has used protocol version 9 since instance 7, but this binary supports at most version 8: start the newer binary again")
+	require.EqualError(t, err, "this cluster has used protocol version 10 since instance 7, but this binary supports at most version 9: start the newer binary again")
 }
 
 // A message is not sent in a version that cannot represent it.

@@ -209,7 +209,10 @@ func TestRestore_KeepsTheStateAndTakesTheMembersFromTheConfiguration(t *testing.
 		require.Empty(t, g.Ancestors)
 		m := decoded(store.LogState().Setting).Members
 		require.Equal(t, "at b", m.Voters[0].Address)
-		require.Equal(t, []core.Member{{Name: "a", Address: "at a"}, {Name: "c", Address: "at c", Witness: true}}, m.Learners)
+		require.Equal(t, []core.Member{
+			{Name: "a", Address: "at a", EtcdID: m.ListedIDOf("a")},
+			{Name: "c", Address: "at c", EtcdID: m.ListedIDOf("c"), Witness: true},
+		}, m.Learners)
 	})
 }
 

@@ -118,7 +118,7 @@ func (p *Peer) enqueue(e *core.Envelope) {
 		p.warnings.Warn("a peer's version is too old for the entries in the log: upgrade that peer", "speaks", p.version)
 	}
 	// The link may lead to a process that the cluster has not admitted. Only the voter's disk can use an Accept.
-	misdirected := e.Msg.Kind() == core.KindAccept && !p.routes.LinksVoter()
+	misdirected := e.Msg.Kind() == core.KindAccept && p.routes.LinksOtherDisk()
 	if !allowed || !encodable || misdirected {
 		p.countDropped()
 		return

@@ -115,6 +115,12 @@ func chosen(from, to core.Seat, i core.Instance) core.Envelope {
 	return core.Envelope{From: from, To: to, ToInc: ownIncarnation, Version: core.Version, Msg: &core.Chosen{Commit: i}}
 }
 
+// announcing returns env as a peer receives it from e.
+func (e *endpoint) announcing(env core.Envelope) core.Envelope {
+	env.Address = e.identity(core.Version).Address
+	return env
+}
+
 func TestTransport_DeliversInOrderToEachPeer(t *testing.T) {
 	es := endpoints(t, 3, nil)
 	nettest.Eventually(t, "connections", func() bool {
@@ -130,7 +136,7 @@ func TestTransport_DeliversInOrderToEachPeer(t *testing.T) {
 	for seat := 1; seat <= 2; seat++ {
 		nettest.Eventually(t, "delivery", func() bool { return len(es[seat].received()) == n })
 		for i, e := range es[seat].received() {
-			require.Equal(t, chosen(0, core.Seat(seat), core.Instance(i)), e)
+			require.Equal(t, es[0].announcing(chosen(0, core.Seat(seat), core.Instance(i))), e)
 		}
 	}
 }
@@ -163,7 +169,7 @@ func TestTransport_ReconnectsWhenThePeerComesBack(t *testing.T) {
 	nettest.Eventually(t, "both ways are back", func() bool { return es[0].Peer("n1").Connected() && es[1].Peer("n0").Connected() })
 	es[0].Send([]core.Envelope{chosen(0, 1, 2)})
 	nettest.Eventually(t, "delivery", func() bool { return len(es[1].received()) == 1 })
-	require.Equal(t, chosen(0, 1, 2), es[1].received()[0], "an old message came through")
+	require.Equal(t, es[0].announcing(chosen(0, 1, 2)), es[1].received()[0], "an old message came through")
 }
 
 // holdDeliveries makes the receiver stop reading until the returned channel is closed, and waits until

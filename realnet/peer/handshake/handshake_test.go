@@ -89,8 +89,9 @@ func FuzzHandshake(f *testing.F) {
 	})
 }
 
-var introduction = Introduction{Identity{FingerprintOf(core.Incarnation{1}), "10.0.0.1 messaging=1"}, [16]byte{2}, NameInUse, false,
-	TokenHash{}}
+var introduction = Introduction{
+	Identity: Identity{FingerprintOf(core.Incarnation{1}), "10.0.0.1 messaging=1"}, Proof: [16]byte{2}, Refusal: NameInUse,
+}
 
 func TestIntroduction_RoundTripAndWrongBytes(t *testing.T) {
 	whole := AppendIntroduction(nil, introduction)

@@ -97,8 +97,8 @@ func (t *Table) Learn(k Known) {
 // Link returns the current link, or nil if there is none.
 func (t *Table) Link() *Link { return t.link }
 
-// LinksVoter reports whether there is a link that may lead to the voter's disk.
-func (t *Table) LinksVoter() bool { return t.link != nil && t.mayBeVoter(t.link.Disk) }
+// LinksOtherDisk reports whether there is a link that is known not to lead to the voter's disk.
+func (t *Table) LinksOtherDisk() bool { return t.link != nil && !t.mayBeVoter(t.link.Disk) }
 
 // Candidates returns the addresses of origin s that should be dialled now.
 func (t *Table) Candidates(s Origin, now time.Time) []string {
@@ -116,7 +116,7 @@ func (t *Table) mayImprove(s Origin, now time.Time) bool {
 	switch {
 	case t.known.FileOnly && s != File:
 		return false
-	case t.LinksVoter():
+	case t.link != nil && t.mayBeVoter(t.link.Disk):
 		return s < t.originOf(t.link.Dialled)
 	case s <= Log:
 		return true

@@ -1,0 +1,260 @@
+package core
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// withEtcdRules makes all hosts admit disks by their address.
+func (c *cluster) withEtcdRules() *cluster {
+	for _, h := range c.hosts {
+		h.cfg.AdmitByAddress = true
+		c.start(h)
+	}
+	c.update()
+	return c
+}
+
+// restartAt restarts h so that it advertises the given address.
+func (c *cluster) restartAt(h *host, address string) *host {
+	h.cfg.Seats = slices.Clone(h.cfg.Seats)
+	h.cfg.Seats[h.cfg.Self].Address = address
+	h.cfg.ProcessID++
+	c.start(h)
+	return h
+}
+
+// retire takes a host off the network, so that messages for its name reach another one.
+func (c *cluster) retire(h *host) (restart func()) {
+	seats := h.cfg.Seats
+	h.down = true
+	h.cfg.Seats = slices.Clone(seats)
+	h.cfg.Seats[h.cfg.Self].Name = "retired"
+	return func() {
+		h.cfg.Seats = seats
+		h.cfg.ProcessID++
+		c.start(h)
+	}
+}
+
+func (c *cluster) addressOf(name string) string {
+	return c.elect().node.Membership().Find(name).Address
+}
+
+func TestPlaces_AnEmptyDiskIsAdmittedOnlyAtTheAddressOfItsMember(t *testing.T) {
+	c := bootstrapped(t, "a b c").withEtcdRules()
+	h := c.followers()[0]
+	c.newDisk(h)
+	c.restartAt(h, "elsewhere")
+	c.run(8 * testLease)
+	require.Nil(t, h.node.Genesis())
+	require.True(t, h.node.Unadmitted())
+	require.False(t, h.node.WasRemoved())
+
+	c.restartAt(h, "at "+h.name())
+	c.votesAs(h, 4)
+	require.False(t, h.node.Unadmitted())
+}
+
+func TestPlaces_AConfiguredNodeThatIsNoMemberGetsNothing(t *testing.T) {
+	c := bootstrapped(t, "a b c")
+	for _, h := range c.hosts {
+		c.restartWith(h, "a b c d")
+	}
+	d := c.withEtcdRules().boot("d", "a b c d")
+	c.run(8 * testLease)
+	require.Nil(t, d.node.Genesis())
+}
+
+func TestPlaces_ADiskThatAnOutdatedPeerHasAdmittedGetsNoFurther(t *testing.T) {
+	c := bootstrapped(t, "a b c d e").withEtcdRules()
+	master := c.elect()
+	outdated := c.followers()[0]
+	lost := c.followers()[1]
+	c.cut = func(from, to Seat, _ Message) bool { return c.hosts[to] == outdated && c.hosts[from] != lost }
+	lost.down = true
+	c.callSucceeds(master, moveRequest(c.listedID(lost.name()), "elsewhere"))
+	c.newDisk(lost)
+	c.until("the genesis", 5*testLease, func() bool { return lost.node.Genesis() != nil })
+	c.connectAll()
+	c.run(8 * testLease)
+	require.Less(t, lost.node.Commit(), master.node.Membership().Instance)
+	require.True(t, lost.node.Unadmitted())
+}
+
+func TestPlaces_ABootstrapCountsOnlyTheVoterAtTheConfiguredAddress(t *testing.T) {
+	c := newClusterOf(t, RuleMajority, nil)
+	a := c.boot("a", "a b")
+	a.cfg.AdmitByAddress = true
+	c.start(a)
+	b := c.restartAt(c.boot("b", "a b"), "elsewhere")
+	c.run(3 * testLease)
+	require.Nil(t, a.node.Genesis())
+	c.restartAt(b, "at b")
+	c.update()
+}
+
+func TestPlaces_ARecoveredClusterAlsoAcceptsTheConfiguredAddress(t *testing.T) {
+	c := bootstrapped(t, "a b c").withEtcdRules()
+	c.stopAll()
+	a := c.hosts[0]
+	a.cfg.Seats = slices.Clone(a.cfg.Seats)
+	a.cfg.Seats[1].Address = "new b"
+	c.recoverOn(a, Recovery{})
+	c.newDisk(c.hosts[1])
+	c.votesAs(c.restartAt(c.hosts[1], "new b"), 5)
+	require.Equal(t, "new b", c.addressOf("b"))
+}
+
+func TestPlaces_ALearnerWithItsDataCanMove(t *testing.T) {
+	c := bootstrapped(t, "a").withEtcdRules()
+	c.callSucceeds(c.elect(), reservationOf(7, "b", false))
+	b := c.boot("b", "a b")
+	c.run(3 * testLease)
+	c.restartAt(b, "elsewhere")
+	c.run(3 * testLease)
+	require.Equal(t, "elsewhere", c.addressOf("b"))
+}
+
+// replaceMember removes h, and adds its name again with a new machine, which it returns.
+func (c *cluster) replaceMember(h *host, voter bool) *host {
+	name := c.hosts[0].node.NameOf(Seat(slices.Index(c.hosts, h)))
+	c.callSucceeds(c.elect(), listedRequest(MemberOpRemove, c.listedID(name)))
+	c.callSucceeds(c.elect(), reservationOf(uint64(1000+len(c.hosts)), name, voter))
+	successor := c.boot(name, "a b c")
+	c.run(8 * testLease)
+	return successor
+}
+
+func TestPlaces_ARemovedDiskNeverReturnsByItself(t *testing.T) {
+	for _, etcdRules := range []bool{false, true} {
+		t.Run(fmt.Sprint("etcd's rules ", etcdRules), func(t *testing.T) {
+			c := bootstrapped(t, "a b c")
+			if etcdRules {
+				c.withEtcdRules()
+			}
+			old := c.followers()[0]
+			restart := c.retire(old)
+			successor := c.replaceMember(old, true)
+			require.True(t, successor.node.Voter())
+			for k := range maxRetired + 1 { // the cluster forgets the name and the disk
+				learner := c.boot(fmt.Sprint("l", k), fmt.Sprint("a b c l", k))
+				c.callSucceeds(c.elect(), reservationOf(uint64(1+k), learner.name(), false))
+				c.run(testLease)
+				c.must(MemberOpRemove, learner.name(), "")
+				learner.down = true
+			}
+			require.NotContains(t, c.elect().node.Membership().Retired, old.cfg.Incarnation)
+
+			c.retire(successor)
+			restart()
+			c.requireCutOff(old)
+			require.True(t, old.node.RemovedForGood())
+
+			promotion := memberRequestOf(MemberOpPromote, old.name(), "")
+			if etcdRules {
+				c.refuses(promotion, ObstacleAlreadyVoter)
+				return
+			}
+			c.must(MemberOpPromote, old.name(), "")
+			require.True(t, old.node.Voter())
+		})
+	}
+}
+
+func TestPlaces_ADiskThatHasSeenItsRemovalDoesNotTakeTheReservation(t *testing.T) {
+	c := bootstrapped(t, "a b c").withEtcdRules()
+	old := c.elect()
+	c.must(MemberOpRemove, old.name(), "")
+	require.True(t, old.node.Membership().WasRemoved(old.name()))
+	c.callSucceeds(c.elect(), reservationOf(7, old.name(), true))
+	c.requireCutOff(old)
+	require.Len(t, c.elect().node.Membership().Reservations, 1)
+}
+
+func TestPlaces_AnEmptyNodeWithARemovedNameDoesNotExit(t *testing.T) {
+	c := bootstrapped(t, "a b c").withEtcdRules()
+	h := c.followers()[0]
+	c.must(MemberOpRemove, h.name(), "")
+	c.newDisk(h)
+	c.requireCutOff(h)
+	require.False(t, h.node.RemovedForGood())
+}
+
+func TestMove_IsNotUndoneByTheFormerAddress(t *testing.T) {
+	for role, pick := range map[string]func(*cluster) *host{
+		"master":   (*cluster).elect,
+		"follower": func(c *cluster) *host { return c.followers()[0] },
+	} {
+		t.Run(role, func(t *testing.T) {
+			c := bootstrapped(t, "a b c").withEtcdRules()
+			h := pick(c)
+			for _, address := range []string{"second", "third"} {
+				c.callSucceeds(c.elect(), moveRequest(c.listedID(h.name()), address))
+				c.run(3 * testLease)
+				c.restartAt(h, "at "+h.name())
+				c.run(3 * testLease)
+				require.Equal(t, address, c.addressOf(h.name()))
+			}
+			for _, address := range []string{"third", "at " + h.name(), "fourth"} {
+				c.restartAt(h, address)
+				c.run(3 * testLease)
+				require.Equal(t, address, c.addressOf(h.name()))
+			}
+		})
+	}
+}
+
+func TestListedIDs_DifferBetweenClustersUnlessTheyAreOlder(t *testing.T) {
+	g := soloGenesis()
+	g.Version = placesSince
+	other := *g
+	other.Cluster[0]++
+	name := g.Voters[0].Name
+	require.NotEqual(t, g.Membership().ListedIDOf(name), other.Membership().ListedIDOf(name))
+	g.Version = placesSince - 1
+	require.Equal(t, NameID(name), g.Membership().ListedIDOf(name))
+}
+
+func TestMemberCall_ADelayedCopyOfARefusedCallHasNoEffectUnderTheNextMaster(t *testing.T) {
+	c := bootstrapped(t, "a b c d e")
+	master := c.elect()
+	followers := c.followers()
+	origin := followers[0]
+	followers[1].down = true
+	followers[2].down = true
+	c.delays = func(env *Envelope) []time.Duration {
+		if env.Msg.Kind() != KindMemberCall {
+			return []time.Duration{c.latency}
+		}
+		return []time.Duration{c.latency, 10 * testLease}
+	}
+	c.callIsRefused(origin, listedRequest(MemberOpRemove, c.listedID(followers[3].name())), ObstacleNoQuorumAfter)
+	c.delays = nil
+	origin.down = true
+	c.start(followers[1])
+	c.start(followers[2])
+	c.start(master) // it forgets its response
+	c.run(12 * testLease)
+	require.Len(t, c.elect().node.Membership().Voters, 5)
+}
+
+func TestMembers_ARefusalVoidsTheProposalOfAnEarlierMaster(t *testing.T) {
+	c := bootstrapped(t, "a b c")
+	before := c.elect().node.Membership().Instance
+	request := memberRequestOf(MemberOpRemove, "unknown", "")
+	c.refuses(request, ObstacleRemoveUnknown)
+	require.Equal(t, before, c.elect().node.Membership().Instance, "this master has seen the first attempt")
+
+	c.start(c.elect())
+	c.update()
+	request = memberRequestOf(MemberOpPromote, "unknown", "")
+	request.Node.Address = ""
+	request.Repeated = true
+	c.refuses(request, ObstaclePromoteUnknown)
+	require.Greater(t, c.elect().node.Membership().Instance, before)
+}
