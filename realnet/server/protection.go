@@ -245,9 +245,10 @@ func (p *protection) checkRevoked(port string, conn *tlslistener.Conn, policy *a
 		// Removing a user with the name of a member must not cut that member off. A removed node still
 		// accepts its own certificate, with which an operator on its machine inspects it.
 		return nil
-	case id.Node && port != "messaging" && members.WasRemoved(id.Name):
+	case conn.IsNode() && port != "messaging" && members.WasRemoved(id.Name):
 		// While a cluster has no users, this certificate would give access to all keys. On the messaging
-		// port, package core decides about each message.
+		// port, package core decides about each message. With etcd's flags the caller has become an ordinary
+		// client instead (see isNode), and may be waiting for the response to its own removal.
 		return &certs.Error{Reason: certs.NodeRemoved, Detail: "issued to " + id.Name}
 	case policy.Revokes(id.Name, conn.Certificate):
 		return &certs.Error{Reason: certs.Revoked, Detail: "issued to " + id.Name}

@@ -26,8 +26,9 @@ type Conn struct {
 	Unverified error
 
 	socket    *socket
-	revoked   func(*Conn) error // Config.Revoked
-	onClose   func()            // optional callback, run once by Close
+	revoked   func(*Conn) error         // Config.Revoked
+	isNode    func(certs.Identity) bool // Config.IsNode
+	onClose   func()                    // optional callback, run once by Close
 	closeOnce sync.Once
 }
 
@@ -38,6 +39,12 @@ func Describe(nc net.Conn) *Conn {
 		return c
 	}
 	return &Conn{Conn: nc}
+}
+
+// IsNode reports whether the client was a node at the handshake, and Config.IsNode still agrees. Access to data must
+// depend on this method and not on Identity.Node, because the connection of a removed node may stay open.
+func (c *Conn) IsNode() bool {
+	return c.Identity.Node && (c.isNode == nil || c.isNode(c.Identity))
 }
 
 // NetConn returns the underlying connection so that socket options can be set. Data written to it

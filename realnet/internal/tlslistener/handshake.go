@@ -51,7 +51,7 @@ func (p *Port) plaintext(s *socket) *Conn {
 func (p *Port) handshake(s *socket) *Conn {
 	// Use Last instead of Current, so that a hung file system cannot block the handshake.
 	bundle, _ := p.cfg.Files.Last()
-	conn := &Conn{socket: s, Encrypted: true, revoked: p.cfg.Revoked}
+	conn := &Conn{socket: s, Encrypted: true, revoked: p.cfg.Revoked, isNode: p.cfg.IsNode}
 	encrypted := tls.Server(s, p.serverConfig(bundle, conn))
 	conn.Conn = encrypted
 	s.handshaking = true

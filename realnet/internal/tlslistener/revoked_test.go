@@ -28,3 +28,14 @@ func TestAPortRemembersOnlyTheNewestCertificates(t *testing.T) {
 	require.Len(t, p.UsedCertificates(), maxUsedCertificates)
 	require.Equal(t, []UsedCertificate{{Digest: "1"}, {Digest: "2"}}, p.UsedCertificates()[:2])
 }
+
+func TestConn_StopsBeingANodeWhileItIsOpen(t *testing.T) {
+	member := true
+	isNode := func(certs.Identity) bool { return member }
+	node := &Conn{Identity: certs.Identity{Verified: true, Node: true}, isNode: isNode}
+	client := &Conn{Identity: certs.Identity{Verified: true}, isNode: isNode}
+	require.True(t, node.IsNode())
+	require.False(t, client.IsNode())
+	member = false
+	require.False(t, node.IsNode())
+}

@@ -115,7 +115,7 @@ func (s *Server) authorizeRead(r *http.Request) (user string, err error) {
 // authorizeReader returns an error unless the caller is a node or may read all keys. A node needs no role, because
 // its certificate already gives access to the whole log.
 func (s *Server) authorizeReader(r *http.Request) error {
-	if tlslistener.Describe(connectionOf(r).Conn).Identity.Node {
+	if tlslistener.Describe(connectionOf(r).Conn).IsNode() {
 		return nil
 	}
 	if s.backend.PolicyPending() {
@@ -136,7 +136,7 @@ func (s *Server) maySeeDigests(r *http.Request) bool { return s.authorizeReader(
 // maySeeDetails reports whether the caller is a node or has a role, or the cluster has no users. Other
 // callers get the same description of loads and backups as in a health report.
 func (s *Server) maySeeDetails(r *http.Request) bool {
-	if tlslistener.Describe(connectionOf(r).Conn).Identity.Node {
+	if tlslistener.Describe(connectionOf(r).Conn).IsNode() {
 		return true
 	}
 	policy := s.backend.Policy()
@@ -163,7 +163,7 @@ func (s *Server) authorizeBootstrap(r *http.Request) (user string, err error) {
 		return s.authorizeAdmin(r)
 	}
 	user, err = s.identify(r)
-	if err != nil || user == s.cfg.InitialAdmin || tlslistener.Describe(connectionOf(r).Conn).Identity.Node {
+	if err != nil || user == s.cfg.InitialAdmin || tlslistener.Describe(connectionOf(r).Conn).IsNode() {
 		return user, err
 	}
 	return user, command.Errorf(command.CodeDenied, "only %s or a node may bootstrap the cluster", s.cfg.InitialAdmin)
