@@ -172,6 +172,12 @@ admin port, stop it and run "arakoon cluster recover NODE --alone --yes" instead
 
 // serveAlone ends the wait of n for the other voters, and returns once n serves.
 func serveAlone(ctx context.Context, cfg *config.Config, n *config.Node) error {
+	// A node that another cluster keeps from bootstrapping has no membership that would list its ports, so
+	// --endpoints provides only its client port. With etcd's flags, that port also serves admin requests.
+	if cfg.File == "" && n.MessagingPort == 0 {
+		n.AdminPort = n.ClientPort
+		n.EtcdPort = n.ClientPort
+	}
 	_, err := adminclient.Request(ctx, cfg, http.MethodPost, n, "/serve-alone")
 	if refused, ok := errors.AsType[*adminclient.StatusError](err); ok && refused.Status == http.StatusConflict {
 		return fmt.Errorf("%w. Next: run arakoon status, which names the master or the node that waits", err)
