@@ -82,14 +82,20 @@ func (m *member) log() string {
 	return string(text)
 }
 
-func (m *member) waitReady() {
+// waitLog waits until the log of the running process contains text.
+func (m *member) waitLog(text string) {
 	m.t.Helper()
 	require.NoError(m.t, m.process.Poll(m.t.Context(), timeout, func() error {
-		if log := m.log(); !strings.Contains(log, "ready to serve client requests") {
+		if log := m.log(); !strings.Contains(log, text) {
 			return errors.New(log)
 		}
 		return nil
 	}))
+}
+
+func (m *member) waitReady() {
+	m.t.Helper()
+	m.waitLog("ready to serve client requests")
 }
 
 func start(members ...*member) {
