@@ -70,6 +70,39 @@ func TestUpgradeLosesNothingAndKeepsBackupsRestorable(t *testing.T) {
 	}
 }
 
+// TestFilesAndBackupsOfThirdReleaseAreReadable stops all nodes before it exchanges the binary, because
+// a rolling upgrade cannot skip a release.
+func TestFilesAndBackupsOfThirdReleaseAreReadable(t *testing.T) {
+	c := startCluster(t, harness.Dir(t), localcluster.Options{Binary: harness.BinaryAt(t, harness.ThirdRelease)})
+	w := c.startWorkload()
+	c.requireProgress(w)
+	w.finish()
+	want := c.read()
+	files := c.writeBackupFiles()
+	c.waitArchived(c.Applied(c.Master()))
+	c.StopNodes(c.Names()...)
+
+	c.Binary = harness.Binary(t)
+	for name, args := range map[string][]string{
+		"archive":       nil,
+		"backup create": {files.full},
+		"node backup":   {files.nodeBackup, "--admin", "admin"}, // A store file contains no users.
+	} {
+		t.Run(name, func(t *testing.T) {
+			restored := c.beside(t)
+			restored.restoreAlone(args...)
+			require.Empty(t, want.differences(restored.read()))
+		})
+	}
+
+	for _, node := range c.Names() {
+		c.Use(node, c.Binary)
+	}
+	c.StartNodes(c.Names()...)
+	c.WaitHealthy()
+	c.requireState(want)
+}
+
 // backupFiles holds the paths of the files from "backup create", "node backup" and "--backup-db".
 type backupFiles struct{ full, nodeBackup, backupDB string }
 

@@ -50,24 +50,15 @@ func TestUpgradeKeepsTheRightsOfEveryUser(t *testing.T) {
 			who.checkRights(t, c, when)
 		}
 	}
-	addRole := &pb.AuthRoleAddRequest{Name: "extra"}
 	u.inspect = func(upgraded int) {
 		checkRights(fmt.Sprintf("with %d upgraded nodes and the master %s", upgraded, c.Master()))
-		if upgraded == clusterSize {
-			return
-		}
-		for _, admin := range admins[:upgraded] {
-			for _, call := range []any{addRole, addUser("newcomer"), &pb.AuthDisableRequest{}} {
-				assert.Regexp(t, "^FailedPrecondition: .* cannot be changed through etcd's API yet, because .*upgrade",
-					admin.call(t.Context(), call).err)
-			}
-		}
 	}
 	users := c.MustRun("user", "list")
 	u.roll(t, "upgrade with users", defaultPeriod)
 	assert.Equal(t, users, c.MustRun("user", "list"), "the users as the previous release lists them")
 
 	// The first change through etcd's API stores the users in a new format, which must also survive a restart.
+	addRole := &pb.AuthRoleAddRequest{Name: "extra"}
 	for i, call := range []any{
 		addRole, grant(addRole.Name, authpb.Permission_READWRITE, "\x00", "\x00"), addUser("newcomer"),
 		&pb.AuthUserGrantRoleRequest{User: "newcomer", Role: addRole.Name},

@@ -163,9 +163,9 @@ func TestRecoveryAfterARollbackRaisesTheRevisionAndCancelsWatchers(t *testing.T)
 		original, revision := r.split(c)
 		c.requireNoMaster()
 
-		// The previous release stops, but does not report its history. It cannot join a cluster that waits for its voters.
+		// The recovered cluster has the protocol version of its survivor, so the other nodes are upgraded.
 		c.want = original
-		c.keepHistory(c.waitForHistories([]string{node2})[0])
+		c.keepHistory(c.waitForHistories([]string{node0, node1}, []string{node2})[1])
 		c.Use(node0, c.Binary)
 		c.Use(node1, c.Binary)
 		c.startEmpty(node0, node1)

@@ -34,7 +34,7 @@
 //
 // Relative paths in these environment variables are relative to the root of the repository:
 //
-//	ARAKOON_BENCH_BASE     the earlier build: a commit or the path of a binary (default: the previous release)
+//	ARAKOON_BENCH_BASE     the earlier build: a commit or the path of a binary (default: release 0.3.0)
 //	ARAKOON_BENCH_OUT      a directory for {bench,matrix}.{md,json,svg} and bulk.{md,json} (default: write no files)
 //	ARAKOON_E2E_GB         the size of the data in BenchmarkKubernetes and BenchmarkBulk (default: 2)
 //	ARAKOON_E2E_PROFILES   a directory for profiles of the nodes in those two benchmarks

@@ -21,9 +21,11 @@ const (
 
 // These commits are arguments for [BinaryAt].
 const (
-	// PreviousRelease is release 0.3.0, from which the upgrade tests start and with which the benchmarks
-	// compare. Its protocol version is PreviousVersion.
-	PreviousRelease = "79a19042"
+	// PreviousRelease is release 0.4.0, from which the upgrade tests start. Its protocol version is PreviousVersion.
+	PreviousRelease = "ca9075dc"
+	// ThirdRelease is release 0.3.0. The targets of the benchmarks are relative to it, and its files and
+	// backups must stay readable.
+	ThirdRelease = "79a19042"
 	// SecondRelease is release 0.2.0, whose protocol version is core.OldestVersion. It serves in negative
 	// controls, and in the tests of what protocol version 7 has introduced.
 	SecondRelease = "aeb3ca07"
@@ -33,7 +35,7 @@ const (
 )
 
 // PreviousVersion is the protocol version of PreviousRelease.
-const PreviousVersion byte = 7
+const PreviousVersion byte = 8
 
 var findRoot = sync.OnceValues(func() (string, error) {
 	return Output("", "go", "list", "-m", "-f", "{{.Dir}}", modulePath)
