@@ -154,6 +154,9 @@ Use it only if the machines of the other voters are gone or will stay off. If th
 run with their old data, or with another recovery or restore, two clusters may accept
 updates.
 
+The command also lets a node that lists only itself start or keep a new cluster,
+although another cluster calls it as a member.
+
 The command uses the node's admin port, and requires the admin role. If NODE has no
 admin port, stop it and run "arakoon cluster recover NODE --alone --yes" instead.`,
 		Example: "  arakoon node serve-alone arakoon_0",

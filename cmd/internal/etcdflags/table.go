@@ -36,7 +36,8 @@ var groups = []group{
 	{mapped, "initial-cluster-state=new", "With the value existing, an empty node never bootstraps."},
 	{mapped, "bootstrap-without", "Not a flag of etcd. Starts a new cluster without the listed members."},
 	{mapped, "initial-cluster-token=etcd-cluster",
-		"The option cluster_id, for an empty node. A node that joins a running cluster takes over its token."},
+		"The option cluster_id, for an empty node. A new member takes over the token of its cluster, and so does a " +
+			"member with a lost disk if the flag is omitted."},
 	{mapped, "listen-metrics-urls", "Serves only /metrics, /health, /livez and /readyz."},
 	{mapped, "cert-file key-file", "The certificate of the client URLs."},
 	{mapped, "client-cert-file client-key-file", "The certificate with which the node queries other members' client URLs."},
