@@ -24,6 +24,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/cmd/e2e/internal/etcdcluster"
 	"github.com/openvstorage/arakoon-go/cmd/e2e/internal/harness"
+	"github.com/openvstorage/arakoon-go/cmd/internal/term"
 )
 
 func TestThreeNodesFromVariablesSurviveTheLossOfTheMasterAndOfADisk(t *testing.T) {
@@ -65,19 +66,26 @@ func TestThreeNodesFromVariablesSurviveTheLossOfTheMasterAndOfADisk(t *testing.T
 	require.Contains(t, all[0].arakoon("status"), "healthy")
 }
 
-func TestAMemberThatEveryNodeListsBecomesAVoter(t *testing.T) {
+func TestANodeThatEveryMemberListsMustStillBeAdded(t *testing.T) {
 	all := newMembers(t, 3, "http", "http")
 	first := *all[0]
 	first.set("INITIAL_CLUSTER=m0=" + first.peers)
 	start(&first)
-	first.etcdctl("put", "key", "value")
+	first.etcdctl("put", "key", secret)
 	first.process.Kill()
 	all[1].set("INITIAL_CLUSTER_STATE=existing")
 	all[2].set("INITIAL_CLUSTER_STATE=existing")
-	start(all...)
+	start(all[0])
+	for i, m := range all[1:] {
+		m.launch()
+		m.requireExitWithoutData(term.ExitConfig)
+		require.Contains(t, m.log(), "run etcdctl member add "+m.name)
+		all[0].addMember(m.peers)
+		m.requireRejoin(i + 2)
+	}
 	all[0].arakoon("node", "can-stop", "m0")
 	all[0].process.Kill()
-	require.Equal(t, "key\nvalue", all[2].etcdctl("get", "key"))
+	require.Equal(t, secret, all[2].etcdctl("get", "key", "--print-value-only"))
 }
 
 // The command and the variables are those of the Compose files of Milvus and APISIX.

@@ -179,7 +179,7 @@ func TestEveryCommandWorksWithEndpointsOrGivesTheReasonAndAdviceNeedsNoFile(t *t
 			last := all[2]
 			all[0].set("INITIAL_CLUSTER_STATE=existing")
 			all[0].launch()
-			o.awaitStatus("--initial-cluster-state new")
+			all[0].waitLog("--initial-cluster-state new") // its ports stay closed
 			assert.NotRegexp(t, fileAdvice, all[0].log())
 			all[0].process.Kill()
 			all[0].set("INITIAL_CLUSTER_STATE=new")
