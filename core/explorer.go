@@ -93,6 +93,7 @@ func (n *Node) forgetMembers() {
 		p := &n.learner.peers[k]
 		p.applicant = applicant{}
 		p.config = peerConfig{}
+		p.removalDueAt = 0
 		if p.epoch <= n.members.Epoch {
 			p.epoch = 0
 		}

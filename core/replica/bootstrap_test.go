@@ -141,3 +141,34 @@ func TestBootstrap_AnEmptyNodeReportsAnOldClusterUntilItJoinsAnother(t *testing.
 	b.until("the node has joined", func() bool { return !b.status(wiped).Cluster.IsZero() })
 	require.NotEqual(t, WaitOldCluster, b.status(wiped).Wait.Reason)
 }
+
+func TestCalled_TheStopAndItsOverrideSurviveARestart(t *testing.T) {
+	b := newBench(t, 1, func(b *bench) {
+		b.configure = func(_ int, c *Config) { c.Core.Seats[0].Address = "here" }
+	})
+	restart := func() {
+		for range 1000 {
+			b.iterate()
+		}
+		b.kill(0)
+		b.open(0)
+	}
+	b.elect()
+	b.nodes[0].Called(b.now, core.Called{Name: "b", KnowsDisk: true, Listed: "here", HasMaster: true})
+	require.Empty(t, b.status(0).Incidents)
+
+	call := core.Called{Name: "b", Listed: "here", HasMaster: true}
+	b.nodes[0].Called(b.now, call)
+	for range 2 {
+		require.Equal(t, WaitStoppedByCall, b.status(0).Wait.Reason)
+		require.Len(t, b.status(0).Incidents, 1)
+		require.False(t, b.nodes[0].readable())
+		restart()
+	}
+
+	b.nodes[0].ServeAlone(b.now, "override")
+	restart()
+	require.NoError(t, b.responses["override"].Err)
+	b.nodes[0].Called(b.now, call)
+	b.elect()
+}

@@ -169,7 +169,7 @@ func (b *Bounds) carries(kind core.MessageKind) bool {
 	switch kind {
 	case core.KindHeartbeat, core.KindHeartbeatReply, core.KindRenew, core.KindRenewed:
 		return b.Rounds > 0
-	case core.KindNack, core.KindProbe, core.KindIdentity, core.KindReportReply:
+	case core.KindNack, core.KindProbe, core.KindIdentity, core.KindRemoval, core.KindReportReply:
 		return b.Hints > 0
 	case core.KindFetch:
 		return b.CatchUp > 0

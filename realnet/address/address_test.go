@@ -73,3 +73,21 @@ func TestPeerURLsNeedAHostAndOnePort(t *testing.T) {
 		require.Error(t, err, urls)
 	}
 }
+
+func TestSameEndpoint_IgnoresTheSpellingOfAHost(t *testing.T) {
+	for _, test := range []struct {
+		a, b           string
+		same, resolved bool
+	}{
+		{"fd00:0:0:0:0:0:0:00a1 messaging=1", "fd00::a1 client=2 messaging=1", true, true},
+		{"::ffff:10.0.0.1 messaging=1", "10.0.0.2,10.0.0.1 messaging=1", true, true},
+		{"LocalHost messaging=1", "localhost messaging=1", true, true},
+		{"localhost messaging=1", "127.0.0.1 messaging=1", false, true},
+		{"localhost messaging=1", "127.0.0.2 messaging=1", false, false},
+		{"10.0.0.1 messaging=1", "10.0.0.1 messaging=2", false, false},
+		{"10.0.0.1", "10.0.0.1", false, false},
+	} {
+		require.Equal(t, test.same, SameEndpoint(test.a, test.b), "%+v", test)
+		require.Equal(t, test.resolved, SameResolvedEndpoint(test.a, test.b), "%+v", test)
+	}
+}

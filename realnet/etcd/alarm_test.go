@@ -9,7 +9,6 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
-	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 	"github.com/openvstorage/arakoon-go/realnet/server"
@@ -53,7 +52,7 @@ func TestAlarm_EveryNodeListsTheAlarmsOfAllMembers(t *testing.T) {
 			alarms = list(pb.AlarmType_NONE)
 			return len(alarms) == 1
 		})
-		require.Equal(t, backend.IDOf(c.nodes[follower].Name), alarms[0].MemberID)
+		require.Equal(t, c.listedID(c.nodes[follower].Name), alarms[0].MemberID)
 		require.Equal(t, pb.AlarmType_NOSPACE, alarms[0].Alarm)
 		require.Empty(t, list(pb.AlarmType_CORRUPT))
 	}

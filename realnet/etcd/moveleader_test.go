@@ -12,14 +12,17 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/openvstorage/arakoon-go/core/replica"
-	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
+
+func (c *cluster) listedID(name string) uint64 {
+	return c.ports[0].node.Status().Members.ListedIDOf(name)
+}
 
 // leadershipMoves needs a cluster with users, in which only root is an admin.
 func (c *cluster) leadershipMoves(conns []*grpc.ClientConn) {
 	move := func(conn *grpc.ClientConn, to string) error {
-		_, err := pb.NewMaintenanceClient(conn).MoveLeader(c.ctx, &pb.MoveLeaderRequest{TargetID: backend.IDOf(to)})
+		_, err := pb.NewMaintenanceClient(conn).MoveLeader(c.ctx, &pb.MoveLeaderRequest{TargetID: c.listedID(to)})
 		return err
 	}
 	// A master postpones a transfer until it has led for a lease period.

@@ -202,3 +202,12 @@ func TestTheReferencePageIsCurrent(t *testing.T) {
 	require.NoError(t, err)
 	assert.Equal(t, string(page), string(text), "run this test with -rewrite")
 }
+
+func TestANodeAdvertisesItsEntryInTheInitialClusterIfThatLeadsToIt(t *testing.T) {
+	resolve := func(host string) []string {
+		return map[string][]string{"pod": {"10.0.0.1"}, "10.0.0.1": {"10.0.0.1"}, "10.0.0.2": {"10.0.0.2"}}[host]
+	}
+	require.Equal(t, []string{"pod"}, chooseSpelling([]string{"pod"}, []string{"10.0.0.1"}, resolve))
+	require.Equal(t, []string{"10.0.0.2"}, chooseSpelling([]string{"pod"}, []string{"10.0.0.2"}, resolve), "it has moved")
+	require.Equal(t, []string{"10.0.0.2", "gone"}, chooseSpelling([]string{"gone"}, []string{"10.0.0.2"}, resolve))
+}

@@ -209,5 +209,5 @@ type Member struct {
 	ClientURLs []string // URLs of the etcd port, if the node is known to have one
 }
 
-// IDOf derives an etcd cluster ID, or the default ID of a member, from a name. It returns 0 for the empty name.
+// IDOf derives an etcd cluster ID from a name. It returns 0 for the empty name.
 func IDOf(name string) uint64 { return core.NameID(name) }

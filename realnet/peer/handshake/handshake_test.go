@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -141,4 +142,11 @@ func TestIntroduction_CarriesTheHashOfAProgramsToken(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, want, got)
 	}
+}
+
+func TestIntroduction_ADiallerAddsItsListing(t *testing.T) {
+	in := Introduction{Identity: introduction.Identity, Listing: Listing{Address: strings.Repeat("a", 255), HasMaster: true}}
+	got, err := ReadIntroduction(bytes.NewReader(AppendIntroduction(nil, in)))
+	require.NoError(t, err)
+	require.Equal(t, in, got)
 }
