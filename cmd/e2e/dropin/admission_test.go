@@ -195,7 +195,8 @@ func TestARemovedMachineIsAddedAgainWithItsOwnCertificate(t *testing.T) {
 		own = certificate(t, ca, m.name, bothUsages)
 		m.setCertificate("", own)
 		m.setCertificate("PEER_", own)
-		m.set("TRUSTED_CA_FILE="+ca+".crt", "PEER_TRUSTED_CA_FILE="+ca+".crt", "CLIENT_CERT_AUTH=true", "PEER_CLIENT_CERT_AUTH=true")
+		m.set("TRUSTED_CA_FILE="+ca+".crt", "PEER_TRUSTED_CA_FILE="+ca+".crt")
+		m.set("CLIENT_CERT_AUTH=true", "PEER_CLIENT_CERT_AUTH=true")
 	}
 	// Every command uses the certificate of the last member.
 	t.Setenv("ETCDCTL_CACERT", ca+".crt")
