@@ -209,6 +209,20 @@ func TestMove_IsNotUndoneByTheFormerAddress(t *testing.T) {
 	}
 }
 
+func TestMove_IsNotUndoneByThePromotionOfAReplacementDisk(t *testing.T) {
+	c := bootstrapped(t, "a b c").withEtcdRules()
+	h := c.followers()[0]
+	id := c.listedID(h.name())
+	c.callSucceeds(c.elect(), moveRequest(id, "second"))
+	c.wipe(slices.Index(c.hosts, h))
+	c.restartAt(h, "second")
+	c.until("the admission", testLease, func() bool { return c.master().node.members.records(h.name(), h.cfg.Incarnation) })
+	c.callSucceeds(c.elect(), moveRequest(id, "third"))
+	require.False(t, h.node.Voter())
+	c.votesAs(h, 4)
+	require.Equal(t, "third", c.addressOf(h.name()))
+}
+
 func TestListedIDs_DifferBetweenClustersUnlessTheyAreOlder(t *testing.T) {
 	g := soloGenesis()
 	g.Version = placesSince

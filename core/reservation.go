@@ -186,7 +186,7 @@ func (n *Node) move(member Member, address string) Outcome {
 	case member.Name == "":
 		m = m.withReservation(moved)
 	default:
-		moved.Former = cmp.Or(member.Former, member.Address)
+		moved.Former = n.advertisedBy(member)
 		if moved.Former == address {
 			moved.Former = ""
 		}
@@ -200,6 +200,15 @@ func (n *Node) move(member Member, address string) Outcome {
 	default:
 		return done
 	}
+}
+
+// advertisedBy returns the address that a member advertises. That of a disk which replaces a voter's is recorded only
+// together with its vote, so the membership may not have it.
+func (n *Node) advertisedBy(member Member) string {
+	if seat := n.SeatOf(member.Name); n.hasApplicant(seat) {
+		return n.learner.peers[seat].applicant.Address
+	}
+	return cmp.Or(member.Former, member.Address)
 }
 
 // noteArrival lets the master turn a reservation into a learner if env comes from the reserved address. The sender
