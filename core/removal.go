@@ -164,7 +164,13 @@ type removalNotice struct {
 
 // onRemoval records that a peer has refused this node. The notice affects only status reports and
 // client requests, because the peer's membership may itself be outdated.
+//
+// A notice counts only once the sender's voters have chosen an entry. Until then, they may all lose their commit index
+// in a power failure and need this node's vote again, so its operator must not be told that it can be shut down.
 func (n *Node) onRemoval(env *Envelope, m *Removal) {
+	if m.Commit < env.Epoch {
+		return
+	}
 	ownCluster := n.identity.genesis == nil || env.Cluster == n.identity.genesis.Cluster
 	// A peer that refuses only the address may not know of the removal yet.
 	if ownCluster && m.Commit > n.learner.commit && !n.NotifiedOfRemoval() {

@@ -161,6 +161,20 @@ func TestMemberCall_ANodeRemovesItselfAndIsThenNotNeeded(t *testing.T) {
 	}
 }
 
+func TestMemberCall_ANodeThatRemovesItselfWaitsUntilTheNewVotersHaveChosenAnEntry(t *testing.T) {
+	c := bootstrapped(t, "a b c")
+	h := c.followers()[0]
+	removal := MemberRequest{Op: MemberOpRemove, Node: Member{Name: h.name(), EtcdID: c.listedID(h.name())}}
+	c.cut = func(_, to Seat, m Message) bool {
+		_, replicates := m.(*Accept)
+		return m.Kind() == KindPrepare || replicates && c.hosts[to] == h
+	}
+	require.Equal(t, ReasonPending, c.call(h, removal).Reason)
+	require.False(t, h.node.RemovedForGood())
+	c.connectAll()
+	c.callSucceeds(h, removal)
+}
+
 func TestMemberCall_TheLastVoterIsRemovedOnlyAfterItsSuccessorHasArrived(t *testing.T) {
 	c := bootstrapped(t, "a")
 	a := c.elect()
