@@ -147,7 +147,8 @@ func (n *Node) withReportedDisk(m Member) Member {
 }
 
 // readmissibleDisk returns the removed disk that an operator's request to promote the named member admits again,
-// or zero. That disk must be calling, and the member's own must be silent.
+// or zero. That disk must be calling, and the member's own must be silent. A new master cannot know that yet, and
+// the promotion of the member's own disk is itself followed by an election.
 func (n *Node) readmissibleDisk(name string) Incarnation {
 	if n.cfg.AdmitByAddress || n.members.Find(name) == nil {
 		return Incarnation{}
@@ -156,7 +157,8 @@ func (n *Node) readmissibleDisk(name string) Incarnation {
 	p := &n.learner.peers[seat]
 	calling := n.now < p.removalDueAt.Add(2*n.cfg.LeasePeriod) && !n.members.records(name, p.removedDisk)
 	present := n.hasApplicant(seat) || n.responsiveVoters(n.now.Add(-n.cfg.LeasePeriod), 0).Has(seat)
-	if !calling || present {
+	isNewMaster := n.now < n.proposer.promotions.since.Add(n.cfg.LeasePeriod)
+	if !calling || present || isNewMaster {
 		return Incarnation{}
 	}
 	return p.removedDisk

@@ -166,6 +166,23 @@ func TestPlaces_ARemovedDiskNeverReturnsByItself(t *testing.T) {
 	}
 }
 
+func TestPlaces_ThePromotionOfASuccessorDoesNotReadmitTheRemovedDisk(t *testing.T) {
+	c := bootstrapped(t, "a b c")
+	old := c.followers()[0]
+	restart := c.retire(old)
+	successor := c.replaceMember(old, false)
+	restart()
+	c.run(2 * testLease)
+	c.delays = func(env *Envelope) []time.Duration {
+		if c.hosts[env.From] == successor && env.Msg.Kind() == KindHeartbeatReply {
+			return []time.Duration{testLease / 4} // the next master serves requests before this voter responds
+		}
+		return []time.Duration{c.latency}
+	}
+	c.must(MemberOpPromote, successor.name(), "")
+	require.False(t, c.elect().node.members.records(old.name(), old.cfg.Incarnation))
+}
+
 func TestPlaces_ADiskThatHasSeenItsRemovalDoesNotTakeTheReservation(t *testing.T) {
 	c := bootstrapped(t, "a b c").withEtcdRules()
 	old := c.elect()
