@@ -353,6 +353,7 @@ func (n *Node) adopt(g *Genesis, adopted SeatSet) {
 		adopted = adopted.With(v.Seat)
 	}
 	n.identity.foundOldCluster = false
+	n.members.removal = removalNotice{} // the node may have been refused before its name was added again
 	n.trace(Event{Action: ActAdopt})
 	n.keepGenesis(g, adopted)
 }

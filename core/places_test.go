@@ -202,6 +202,24 @@ func TestPlaces_AnEmptyNodeWithARemovedNameDoesNotExit(t *testing.T) {
 	require.False(t, h.node.RemovedForGood())
 }
 
+func TestPlaces_AnEmptyNodeThatWasRefusedDoesNotExitOnceItHasJoinedAnOlderCluster(t *testing.T) {
+	c := newClusterOf(t, RuleMajority, nil)
+	for _, name := range []string{"a", "b", "c"} {
+		h := c.boot(name, "a b c")
+		h.cfg.MaxVersion = placesSince - 1
+		c.start(h)
+	}
+	c.update()
+	h := c.followers()[0]
+	c.must(MemberOpRemove, h.name(), "")
+	c.newDisk(h)
+	c.requireCutOff(h)
+	c.lose(func(m Message) bool { return m.Kind() == KindEntries })
+	c.callSucceeds(c.elect(), reservationOf(7, h.name(), true))
+	c.until("the genesis", testLease, func() bool { return !h.node.Cluster().IsZero() })
+	require.False(t, h.node.RemovedForGood())
+}
+
 func TestMove_IsNotUndoneByTheFormerAddress(t *testing.T) {
 	for role, pick := range map[string]func(*cluster) *host{
 		"master":   (*cluster).elect,
