@@ -16,6 +16,7 @@ type Checker struct {
 	archive  *archiveChecker
 	logTime  logTimeState
 	overload overloadState
+	requests requestState
 }
 
 // node is a simulated node together with the state of the checks on it. Each type of state is defined

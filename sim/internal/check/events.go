@@ -40,6 +40,7 @@ func (c *Checker) AfterEvent() {
 	for _, t := range c.w.Truths {
 		c.checkLeases(t)
 	}
+	c.checkMemberships()
 	c.observeOverload()
 	c.w.Coverage.ObserveLeaseHolder(c.w.Truth.Leases.Holder)
 }
@@ -97,6 +98,15 @@ func (c *Checker) FatalError(n *cluster.Node, err error, lackedFunction bool) (v
 	v := c.node(n).checkFatalError(err, lackedFunction)
 	c.w.Report(v)
 	return v == nil
+}
+
+// ExitsAsRemoved implements cluster.ProcessObserver.
+func (c *Checker) ExitsAsRemoved(n *cluster.Node) { c.w.Report(c.node(n).checkRemovalIsTrue()) }
+
+// StrangerStepped implements cluster.ProcessObserver.
+func (c *Checker) StrangerStepped(s *cluster.StrangerState) {
+	w := c.w
+	w.Report(checkStranger(s, w.Truth.Log.Genesis.Cluster, w.Now, int64(w.Opts.Lease)))
 }
 
 // Exiting implements cluster.ProcessObserver.

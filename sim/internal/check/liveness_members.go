@@ -50,9 +50,7 @@ func (n *node) unsettled() string {
 	m := g.Members()
 	switch {
 	case !g.Newest().Seats.Has(n.Seat):
-		if m.Joining == n.Name() {
-			return "has not received the requested vote"
-		}
+		return unsettledLearner(n.Place(), m.Joining)
 	case n.Vote() == core.VoteRetired && n.W.Nemesis.PendingChange != nil:
 		// The operator promotes this node only after the pending change has completed.
 	case !n.Ledger.Votes() || n.Vote() != core.VoteCounts:
@@ -61,6 +59,20 @@ func (n *node) unsettled() string {
 		return "has a different address than the one recorded in the log"
 	}
 	return ""
+}
+
+// unsettledLearner is the part of unsettled for a node without a vote. place is nil unless it has been added.
+func unsettledLearner(place *core.Member, joining string) string {
+	switch {
+	case place == nil:
+		return ""
+	case place.Name == "":
+		return "has not been admitted at its reserved address"
+	case place.Name == joining || place.WantsVote:
+		return "has not received the requested vote"
+	default:
+		return ""
+	}
 }
 
 // followChanges restarts the recovery deadline and the idle observation after each change of

@@ -15,6 +15,7 @@ func (n *node) checkMessage(env *core.Envelope) {
 	w.Report(n.Truth.Steps.WithUnsynced(n.Seat, n.Truth.Sends.Sent(env)))
 	w.Report(n.Truth.Members.Sent(env))
 	w.Report(n.Truth.Log.CheckRecipient(env))
+	w.Report(n.checker.checkRecipient(env))
 
 	w.Report(n.Truth.Commits.Sent(env))
 	w.Report(n.Truth.HandOvers.Sent(env))

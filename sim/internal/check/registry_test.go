@@ -26,6 +26,11 @@ var cases = map[string][]oracle.Case{ // the cases are independent
 	"chosen-before-applied": {{Flaw: "a state beyond the commit index", Run: func(flawed bool) *oracle.Violation {
 		return checkAppliedIndex(0, 7, oracle.Pick(flawed, core.Instance(6), 7))
 	}}},
+	"admitted-only":     admissionCases,
+	"no-second-cluster": secondClusterCases,
+	"true-removal":      trueRemovalCases,
+	"refusal-is-final":  finalRefusalCases,
+	"update-is-kept":    keptUpdateCases,
 	"archive-restores":  archiveRestoreCases,
 	"archive-retains":   archiveRetentionCases,
 	"archive-continues": archiveGapCases,
@@ -39,7 +44,7 @@ var cases = map[string][]oracle.Case{ // the cases are independent
 	"linearizable":      historyCases,
 	"connection-order":  orderCases,
 	"checkers-agree":    checkersAgreeCases,
-	"liveness":          slices.Concat(livenessCases, transferCases),
+	"liveness":          slices.Concat(livenessCases, transferCases, admissionLivenessCases),
 	"response-in-time":  refusalCases,
 	"exactly-once":      submissionCases,
 	"deterministic":     determinismCases,

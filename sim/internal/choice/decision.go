@@ -117,6 +117,11 @@ const (
 	DecideIOError                                    // which disk operation of a job fails, if any
 	DecideDestinationDamage                          // which object of the archive is damaged in a time slot, if any
 	DecideMistake                                    // whether an operator restores a lost datacentre by mistake
+	DecideCallNode                                   // which node receives a membership call
+	DecideMachine                                    // whether a node that is added gets a new address or a new disk
+	DecideMachineFault                               // whether and how a member moves or a wrong machine starts in a time slot
+	DecideMachineTarget                              // which node that fault affects
+	DecideMachineDuration                            // how long that fault lasts
 	DecisionEnd
 )
 
@@ -130,7 +135,8 @@ var decisionNames = [...]string{"", "lose", "duplicate", "delay", "copy-delay", 
 	"crawl", "sync-aim", "together", "call-late", "alike", "result", "mixed", "unnamed", "cut-write", "misread", "misread-at", "misread-again", "lose-site", "astray",
 	"rot-head", "build", "inject", "mid-change", "users", "lease-period", "disaster", "disaster-part", "clock-jump",
 	"all-clocks-jump", "outage", "outage-who", "dest-delay", "dest-fault", "backup-now",
-	"cancel", "backup-hold", "hostile", "io-error", "dest-damage", "mistake"}
+	"cancel", "backup-hold", "hostile", "io-error", "dest-damage", "mistake",
+	"call-node", "machine", "machine-fault", "machine-who", "machine-for"}
 
 func (k DecisionKind) String() string { return decisionNames[k] }
 

@@ -110,7 +110,7 @@ func (b *LossBudget) allChosenHeld(out core.SeatSet, at *Node, lost func(core.In
 	}
 	held := make([]bool, w.Truth.Log.Prefix+1)
 	for _, n := range w.Nodes {
-		if out.Has(n.Seat) || n.Off {
+		if out.Has(n.Seat) || n.Off || n.StandIn != nil {
 			continue
 		}
 		cover := n.CheckpointCover()
@@ -202,12 +202,37 @@ func (b *LossBudget) configurations() []*oracle.Configuration {
 			all = append(all, g.Newest().After(b.W.changeOf(m.Joining, m.Replaces)))
 		}
 	}
-	if o := b.W.Nemesis.PendingChange; o != nil {
+	for _, change := range b.requestedChanges() {
 		for _, c := range all {
-			all = append(all, c.After(b.W.changeOf(o.voters())))
+			all = append(all, c.After(change))
 		}
 	}
 	return all
+}
+
+// requestedChanges returns the changes of voters that an operator has requested and that are not proposed yet.
+func (b *LossBudget) requestedChanges() (changes []core.Change) {
+	w := b.W
+	g := w.Truth.Log
+	members := g.Members()
+	var arriving core.SeatSet
+	for _, m := range append(g.PendingMemberships(), members) {
+		for _, member := range slices.Concat(m.Learners, m.Reservations) {
+			if seat, _ := config.MachineAt(member.Address); member.WantsVote && !arriving.Has(seat) {
+				arriving = arriving.With(seat)
+				changes = append(changes, w.changeOf(config.NodeName(seat), ""))
+			}
+		}
+	}
+	for _, o := range w.Nemesis.doubtful {
+		if o.base == members.Instance {
+			changes = append(changes, w.changeOf(o.voters()))
+		}
+	}
+	if o := w.Nemesis.PendingChange; o != nil {
+		changes = append(changes, w.changeOf(o.voters()))
+	}
+	return changes
 }
 
 // changeOf returns a change of voters that adds the node named in, with its current disk, and
@@ -255,5 +280,6 @@ func (b *LossBudget) MayLoseDisk(n *Node) bool {
 	w := b.W
 	out := b.Unavailable().With(n.Seat)
 	waived := w.Truth.Log.Genesis != nil && b.Steady() && w.Opts.CanElect(w.Voters(), out)
-	return !w.Nemesis.Swapped().Has(n.Seat) && (waived || b.Viable(out)) && b.allChosenHeld(out, n, LosesNothing)
+	ownDisk := !w.Nemesis.Swapped().Has(n.Seat) && n.StandIn == nil
+	return ownDisk && (waived || b.Viable(out)) && b.allChosenHeld(out, n, LosesNothing)
 }

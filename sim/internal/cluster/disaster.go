@@ -345,6 +345,9 @@ func (w *World) RollBack(images ...Image) {
 	w.Disaster.beginAftermath()
 }
 
+// HasStruck reports whether a majority has been rolled back or lost in this run.
+func (d *Disaster) HasStruck() bool { return d.struck }
+
 // beginAftermath makes the operator abandon any membership change, and power on the machines whose
 // removal may have been lost.
 func (d *Disaster) beginAftermath() {

@@ -1,6 +1,9 @@
 package cluster
 
 import (
+	"cmp"
+	"slices"
+
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
@@ -11,7 +14,6 @@ import (
 // diskChangeState is the part of Node that tracks disk replacements and membership changes.
 type diskChangeState struct {
 	DiskChanges int  // number of times that the disk was replaced
-	Moves       int  // number of moves to a machine with a new address
 	Unopened    bool // no process has started on the current disk yet
 	// Forgot is the promise and the last instance that the node held before its disk was last
 	// rolled back.
@@ -41,6 +43,7 @@ func (n *Node) SetDisk(d *simdisk.Mem, holds *oracle.Ledger) {
 	n.DiskChanges++
 	n.diskChangedAt = n.Truth.Log.Prefix
 	n.Unopened = true
+	n.DiskAddresses = nil
 }
 
 // An Image is a copy of the durable contents of a node's disk.
@@ -52,13 +55,14 @@ type Image struct {
 	disk        *simdisk.Mem
 	truth       *Truth
 	diskChanges int
-	diverged    bool // the store may have diverged, even if the node has repaired its own since
+	addresses   []string // see Node.DiskAddresses
+	diverged    bool     // the store may have diverged, even if the node has repaired its own since
 }
 
 // TakeImage returns a copy of the node's disk, which must be healthy.
 func (n *Node) TakeImage() Image {
 	return Image{Ledger: n.Ledger.Clone(), node: n, disk: n.DurableImage(), truth: n.Truth, diskChanges: n.DiskChanges,
-		diverged: n.Diverged}
+		addresses: slices.Clone(n.DiskAddresses), diverged: n.Diverged}
 }
 
 // DiskReplaced reports whether the node has received another disk since the image was taken.
@@ -70,6 +74,7 @@ func (image Image) DiskReplaced() bool {
 func (n *Node) InstallImage(image Image) {
 	n.SetDisk(image.disk, image.Ledger)
 	n.Diverged = image.diverged
+	n.DiskAddresses = image.addresses
 }
 
 // ReplaceDisk gives the node an empty disk.
@@ -96,6 +101,16 @@ func (n *Node) LoseLog() {
 func (n *Node) updateConfigFile() {
 	if !n.Ledger.Votes() {
 		n.listed = n.W.Voters()
+		n.copyPeerAddresses()
+	}
+}
+
+// copyPeerAddresses gives the node the addresses that etcd's API lists for its peers, if the operator uses that API.
+func (n *Node) copyPeerAddresses() {
+	for _, peer := range n.W.Nodes {
+		if peer != n && n.W.Opts.MemberCalls {
+			n.peerAddresses[peer.Seat] = n.W.Truth.Log.Address(peer.Name())
+		}
 	}
 }
 
@@ -104,7 +119,12 @@ func (n *Node) updateConfigFile() {
 func (n *Node) applyConfigFile(c *core.Config) {
 	c.Seats[n.Seat].Address = n.W.Opts.Address(n.Seat, n.Moves)
 	for seat := range c.Seats {
-		c.Seats[seat].Learner = c.Seats[seat].Learner && !n.listed.Has(core.Seat(seat))
+		s := &c.Seats[seat]
+		s.Learner = s.Learner && !n.listed.Has(core.Seat(seat))
+		s.Address = cmp.Or(n.peerAddresses[seat], s.Address)
+	}
+	if n.W.Opts.EtcdFlags {
+		return // etcd has no flag for the cluster's identity
 	}
 	// All of the initial voters may have empty disks by now, so pin the cluster's identity to
 	// prevent a second bootstrap. The file is not edited after a recovery.
@@ -117,7 +137,7 @@ func (n *Node) applyConfigFile(c *core.Config) {
 // DiskHealthy reports whether the node is using its own disk and that disk has no faults. A copy of
 // such a disk contains exactly the writes that the simulator has recorded as durable.
 func (n *Node) DiskHealthy() bool {
-	return n.Ledger.Genesis != nil && !n.Unopened && !n.W.Nemesis.Swapped().Has(n.Seat) &&
+	return n.Ledger.Genesis != nil && !n.Unopened && !n.W.Nemesis.Swapped().Has(n.Seat) && n.StandIn == nil &&
 		n.Exemption == NotExempt && !n.Corrupted && !n.LateSyncError && !n.MayStop && !n.Tap.Failed && n.FullUntil <= n.W.Now
 }
 
@@ -184,7 +204,7 @@ func SwapDisks(w *World, n *Node, span int64) {
 	s := &swapped{n, w.Nodes[(int(n.Seat)+1)%len(w.Nodes)]}
 	for _, n := range []*Node{s.one, s.two} {
 		if n.Ledger.EverDamaged || n.LateSyncError || n.MayStop || n.FullUntil > w.Now || n.Unopened ||
-			n.Ledger.Incarnation.IsZero() {
+			n.Ledger.Incarnation.IsZero() || n.StandIn != nil {
 			return
 		}
 	}

@@ -22,6 +22,7 @@
 //	new.go                         creating a World, and scheduling a standard run
 //	node.go, nodestate.go, job.go  a process: its inputs, event loop, state and background jobs
 //	machine.go, reopen.go          the state machine of a node, and reopening its replica
+//	startup.go                     the decision how a process starts, and its exit after a removal
 //	clock.go, wallclock.go         monotonic clocks and wall clocks
 //	net.go                         the connection to package simnet
 //	files.go, tap.go               the paths of a node's files, and recording which log writes are durable
@@ -54,6 +55,8 @@
 //	divergence.go                  a node that applies an update differently from the others
 //	hostile.go                     forged messages from a former member
 //	diskchange.go, members.go      disk images, disk replacement and membership changes
+//	calls.go, refusal.go           membership requests through etcd's API, and provoking their refusal
+//	machines.go, stranger.go       members that move, removed disks that return, and processes outside the cluster
 //	disaster.go, branches.go       a rolled-back or lost majority, and the branches that result
 //	recover.go                     recovery from a lost majority
 //	quietperiod.go                 temporary stops of all faults

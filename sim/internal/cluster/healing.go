@@ -70,9 +70,12 @@ func (n *Node) Abandoned() bool {
 // wasRemoved reports whether the node was removed from the cluster and the operator is not adding it
 // again. Such a node receives no data, so it cannot catch up.
 func (n *Node) wasRemoved() bool {
+	if n.W.Opts.EtcdFlags && n.W.Truth.Log.Genesis != nil {
+		return n.Place() == nil // a node that was never added receives no data either
+	}
 	o := n.W.Nemesis.PendingChange
 	returns := o != nil && o.Op != core.MemberOpRemove && o.Node.Name == n.Name()
-	return n.W.Truth.Log.Removed(n.Seat) && !returns
+	return n.W.Truth.Log.Removed(n.Seat) && !returns && n.Place() == nil
 }
 
 // Leads reports whether the node is running and reports that it is master.
@@ -84,6 +87,10 @@ func (n *Node) Leads() bool {
 func (w *World) Assist() {
 	w.waiveLostSite()
 	w.assistMembers()
+	if w.Opts.MemberCalls {
+		w.pollHosts()
+		w.assistMachines()
+	}
 }
 
 // assistMembers promotes a node that is back on a disk that had lost its vote. It also restarts a
@@ -110,9 +117,13 @@ func (w *World) assistMembers() {
 }
 
 // Retired reports whether the node is configured as a voter but reports that its disk may vote only
-// after an operator promotes it.
+// after an operator promotes it, or whether it is a member whose disk has been removed before.
 func (n *Node) Retired() bool {
-	return n.W.Truth.Log.Newest().Seats.Has(n.Seat) && n.Vote() == core.VoteRetired
+	if n.StandIn != nil {
+		return false
+	}
+	refused := n.IsRunning() && n.hasPredecessorsDisk() && n.Replica.Status(n.ClockFn()).WasRemoved
+	return refused || n.W.Truth.Log.Newest().Seats.Has(n.Seat) && n.Vote() == core.VoteRetired
 }
 
 // StopAll requests a permanent shutdown of every node that was required to recover.

@@ -104,6 +104,17 @@ const (
 	MarkSizeOverwrite
 	MarkSizeDiscarded
 	MarkSizeSteps
+	MarkCallAtFollower
+	MarkCallAbandoned
+	MarkCallRefused
+	MarkStartWaits
+	MarkStartRefused
+	MarkExitsRemoved
+	MarkNameReused
+	MarkRemovedLongAgo
+	MarkStrangerRefused
+	MarkLoneRejoins
+	MarkLoneStopped
 	markEnd
 )
 
@@ -212,6 +223,17 @@ var markTable = [markEnd]markInfo{
 	MarkSizeOverwrite:      {"size-overwrite", "a node accepted an overwrite while its data exceeded the size limit", 0},
 	MarkSizeDiscarded:      {"size-discarded", "a node discarded the measured size of a store that it had replaced", 0},
 	MarkSizeSteps:          {"size-steps", "the measurement of one key space took several steps", 0},
+	MarkCallAtFollower:     {"call-at-follower", "an operator sent a membership call to a node that was not the master", 0},
+	MarkCallAbandoned:      {"call-abandoned", "an operator gave up a membership call without an outcome", 0},
+	MarkCallRefused:        {"call-refused", "a membership call was refused", 0},
+	MarkStartWaits:         {"start-waits", "an empty node waited for a response from its cluster before it started", 0},
+	MarkStartRefused:       {"start-refused", "an empty node refused to start because of the responses of its peers", 0},
+	MarkExitsRemoved:       {"exits-removed", "a node exited because it was removed", 0},
+	MarkNameReused:         {"name-reused", "a removed disk returned after another machine had got its name", 0},
+	MarkRemovedLongAgo:     {"removed-long-ago", "a removed disk returned after more than eight further removals", 0},
+	MarkStrangerRefused:    {"stranger-refused", "a member refused a running process that does not belong to the cluster", 0},
+	MarkLoneRejoins:        {"lone-rejoins", "an empty member that lists only itself rejoined its cluster", 0},
+	MarkLoneStopped:        {"lone-stopped", "an empty member founded a second cluster, and stopped when its own called it", 0},
 	MarkQuietPeriod:        {"truce", "a cluster recovered in a quiet period and fault injection resumed", 741},
 }
 

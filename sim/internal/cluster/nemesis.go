@@ -18,6 +18,10 @@ type Nemesis struct {
 	Cuts []*simnet.Cut // partitions started so far
 	// PendingChange is the membership change that the operator is waiting for, or nil.
 	PendingChange *MemberChange
+	Attempts      []*Attempt // all membership requests so far
+	doubtful      []doubtfulChange
+	noChangeUntil int64  // the operator requests no membership change before this time
+	numbers       uint32 // call numbers and listed IDs that the operator has drawn
 	// SourcesToKill is the number of nodes that will be crashed when they next send a snapshot.
 	SourcesToKill int
 	SourceKiller  choice.Identity // decision that has set SourcesToKill
@@ -46,6 +50,7 @@ func (m *Nemesis) slot(n uint32) {
 	w := m.W
 	w.Checks.SlotBegins()
 	w.endExemptions()
+	w.pollHosts()
 	m.drawAdminOp(n)
 	m.drawDivergence(n)
 	w.Disaster.observe()
@@ -55,6 +60,7 @@ func (m *Nemesis) slot(n uint32) {
 	}
 	w.Disaster.draw(n)
 	w.drawClockJump(n)
+	m.drawMachineFaults(n)
 	for f := range config.SlotFaults {
 		id := choice.Identity{A: uint8(f), N: n}
 		if !w.Opts.Faults.Has(f) || w.Choose(id, choice.DecideFault, w.slotOdds(f)) == 0 {
@@ -217,6 +223,10 @@ func (w *World) Heal() {
 	}
 	w.Healed = true
 	w.swapBack()
+	w.endStranger()
+	for _, n := range w.Nodes {
+		n.endStandIn()
+	}
 	w.Disaster.heal()
 	for _, c := range w.Nemesis.Cuts {
 		w.Net.End(c)

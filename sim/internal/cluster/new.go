@@ -34,6 +34,7 @@ func New(seed uint64, opts config.Options, d choice.Decider, faults *Faults) *Wo
 	w.Truths = []*Truth{w.Truth}
 	for _, n := range w.Nodes {
 		n.Truth = w.Truth
+		n.Off = opts.EtcdFlags && opts.Learners.Has(n.Seat) // etcd has no learners that an operator has not added
 	}
 	w.Truth.Log.Changed = w.votersChanged(w.Truth)
 	return w

@@ -49,6 +49,8 @@ type Node struct {
 	diskFaultState
 	divergenceState
 	diskChangeState
+	machineState
+	startupState
 	binaryState
 	periodState
 }
@@ -124,6 +126,9 @@ func (n *Node) Start() {
 	if n.Up || n.StaysDown || n.Off || n.absent || n.HeldDown > 0 {
 		return
 	}
+	if !n.mayStart() {
+		return
+	}
 	n.Life++
 	// Monotonic clock readings are not comparable between processes, so start at an arbitrary
 	// value.
@@ -142,7 +147,6 @@ func (n *Node) Start() {
 	}
 	n.drawVersion()
 	n.drawPeriod()
-	n.updateConfigFile()
 	w.Line(trace.Process, n.Id(), "starts: process %d, protocol version %d", n.Life, n.MaxVersion)
 	r, err := n.open()
 	n.recentReopens = 0
@@ -197,6 +201,7 @@ func (n *Node) open() (*replica.Replica, error) {
 	n.Ledger.InStore = max(n.Ledger.InStore, n.OpenedCheckpoint)
 	n.recordSkippedMeta(d)
 	cfg := n.Config()
+	n.W.applyDecision(&cfg.Core, n.decision)
 	cfg.Archiver = n.newArchiver()
 	return replica.Open(cfg, d, m, n.Clk.At(n.W.Now))
 }
@@ -389,7 +394,9 @@ func (n *Node) emit(out *replica.Output) bool {
 			w.Director.Sent(&out.Send[i])
 		}
 		w.Stats.Messages++
-		w.Net.Send(&out.Send[i])
+		if !w.Stranger.intercepts(n, &out.Send[i]) {
+			w.Net.Send(&out.Send[i])
+		}
 	}
 	w.Net.Flush(n.Id())
 	for _, j := range out.Jobs {

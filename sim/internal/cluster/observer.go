@@ -38,6 +38,10 @@ type ProcessObserver interface {
 	// FatalError is called when a process exits with err, and reports whether it had a valid reason.
 	// lackedFunction is true if err names a user function that the node's binary lacks.
 	FatalError(n *Node, err error, lackedFunction bool) (valid bool)
+	// ExitsAsRemoved is called when a process is about to exit because it reports that it was removed.
+	ExitsAsRemoved(n *Node)
+	// StrangerStepped is called after each event loop iteration of a stranger.
+	StrangerStepped(s *StrangerState)
 	// Exiting is called when a process ends for any reason, before its replica is discarded.
 	Exiting(n *Node)
 }

@@ -29,6 +29,7 @@ type World struct {
 	connCount   uint32 // pipelined connections opened so far
 	Nemesis     Nemesis
 	Disaster    Disaster
+	Stranger    *Stranger // the process outside the cluster that is running, or nil
 	WallClocks  WallClocks
 	Bulk        *Bulk
 	Destination *Destination

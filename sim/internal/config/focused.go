@@ -321,6 +321,8 @@ var FocusedPresets = []preset{
 		o.OldVersion = choice.Pick(s, 0, 0, 0, 300_000)
 	}},
 	{"bare sizes", focusedSizeLimit},
+	{"bare calls", focusedMemberCalls},
+	{"bare admission", focusedAdmission},
 }
 
 // minimize configures a short, small run with only the given faults. Unlike simplify, it also

@@ -31,6 +31,26 @@ func (o *Options) swarmMembers(s *choice.Stream) {
 	o.swarmDelta(s)
 }
 
+// fitsMemberCalls reports whether etcd's API can describe every node. It has no datacentres and no witnesses.
+func (o *Options) fitsMemberCalls() bool {
+	return o.Rule != core.RuleLocality.String() && o.Witnesses == 0
+}
+
+// swarmAdmission lets the operator use etcd's API and start wrong machines in half of the runs with membership changes.
+// The caller must then turn off the options whose requirements are not met.
+func (o *Options) swarmAdmission(s *choice.Stream) {
+	if o.Faults&memberChanges == 0 || s.Below(2) == 0 {
+		return
+	}
+	o.Addresses = true
+	o.MemberCalls = true
+	o.EtcdFlags = s.Below(4) != 0
+	o.Rates[FaultMove] = choice.Pick(s, 0, 50_000, 200_000)
+	o.Rates[FaultRemovedDisk] = choice.Pick(s, 0, 200_000)
+	o.Rates[FaultStranger] = choice.Pick(s, 0, 200_000)
+	o.Rates[FaultRefusal] = choice.Pick(s, 0, 0, 100_000)
+}
+
 // swarmDelta draws the number of instances after which a membership change takes effect. It usually
 // picks a small number, so that more changes complete within a run. Runs under the locality rule
 // keep the default, because a request to stop waiting for a failed datacentre needs the additional
@@ -101,6 +121,61 @@ func focusedRemovals(o *Options, s *choice.Stream) {
 	o.Routing = choice.Pick(s, RoutingMaster, RoutingAnyNode)
 }
 
+// focusedMemberCalls configures a small run in which an operator sends membership requests to any node, while
+// masters change and old messages return.
+func focusedMemberCalls(o *Options, s *choice.Stream) {
+	o.onlyFaults(FaultAdd, FaultRemove, FaultPromote,
+		choice.Pick(s, FaultIsolate, FaultIsolate, FaultPause, FaultCrash),
+		choice.Pick(s, FaultDropMaster, FaultIsolateMaster, FaultKillMaster, FaultRevive, FaultTransfers, FaultWipe))
+	o.smallChangingCluster(s)
+	o.MemberCalls = s.Below(4) != 0
+	o.EtcdFlags = o.MemberCalls && s.Below(3) != 0
+	if o.MemberCalls {
+		o.Rates[FaultMove] = choice.Pick(s, 0, 200_000)
+		o.Rates[FaultRefusal] = choice.Pick(s, 0, 200_000, 200_000)
+	}
+	o.Rates[FaultMidChange] = choice.Pick(s, 0, 100_000, 300_000)
+	o.Delay = choice.Pick(s, "local", "lan", "late")
+	o.Lose = choice.Pick(s, 0, 0, 100_000)
+	o.Duplicate = choice.Pick(s, 0, 100_000)
+	o.Replay = choice.Pick(s, 0, 100_000, 300_000)
+}
+
+// focusedAdmission configures a small run in which members are replaced and moved, and wrong machines start.
+func focusedAdmission(o *Options, s *choice.Stream) {
+	o.onlyFaults(FaultAdd, FaultRemove, FaultPromote,
+		choice.Pick(s, FaultWipe, FaultWipe, FaultUnmounted, FaultLogLost, FaultRestart, FaultIsolate))
+	o.smallChangingCluster(s)
+	o.Leases = choice.Pick(s, 20, 20, 20, 50)
+	o.EtcdFlags = s.Below(5) != 0
+	o.MemberCalls = o.EtcdFlags || s.Below(2) == 0
+	o.Rates[FaultRemovedDisk] = 300_000
+	if o.MemberCalls {
+		o.Rates[FaultMove] = choice.Pick(s, 0, 100_000, 300_000)
+	}
+	if o.EtcdFlags {
+		o.Rates[FaultStranger] = 300_000
+	}
+	o.Delay = choice.Pick(s, "local", "lan")
+	o.Replay = choice.Pick(s, 0, 0, 50_000)
+	o.OldVersion = choice.Pick(s, 0, 0, 0, 300_000)
+}
+
+// smallChangingCluster draws the settings that focusedMemberCalls and focusedAdmission share.
+func (o *Options) smallChangingCluster(s *choice.Stream) {
+	o.Fault = choice.Million
+	o.Lease = 200 * time.Millisecond
+	o.Leases = 20
+	o.Addresses = true
+	o.Nodes = choice.Pick(s, 1, 2, 3, 3, 3)
+	o.AddSpares(1 + s.Below(2))
+	if s.Below(4) == 0 {
+		o.shortLog()
+	}
+	o.Delta = core.DefaultAlpha + 1
+	o.Routing = choice.Pick(s, RoutingMaster, RoutingAnyNode)
+}
+
 // focusedCluster draws the cluster for focusedMembers. It adds spare nodes if membership changes
 // are enabled. In one of three runs, it selects the quorum rule that requires every datacentre.
 func (o *Options) focusedCluster(s *choice.Stream) {
@@ -119,3 +194,6 @@ func (o *Options) focusedCluster(s *choice.Stream) {
 	}
 	o.AddSpares(spares)
 }
+
+// AdmissionVersion is the protocol version from which a cluster records the disks and addresses that it has admitted.
+const AdmissionVersion = 9

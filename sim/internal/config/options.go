@@ -227,6 +227,10 @@ type Options struct {
 	Preferred   core.SeatSet // nodes that are preferred as master
 	Masters     core.SeatSet // nodes that may be master, or none to allow all
 	Addresses   bool         // whether nodes have addresses, which are stored in the log
+	// EtcdFlags starts the nodes with etcd's flags instead of a configuration file. It requires MemberCalls.
+	EtcdFlags bool
+	// MemberCalls makes the operator change the membership through etcd's API, at any node. It requires Addresses.
+	MemberCalls bool
 	// StableFor is the time for which a preferred node must have kept up before it takes over, in tenths of a lease
 	// period, or 0 for the default.
 	StableFor int
@@ -533,6 +537,8 @@ var Fields = append([]field{
 	seatsField("preferred", func(o *Options) *core.SeatSet { return &o.Preferred }),
 	seatsField("masters", func(o *Options) *core.SeatSet { return &o.Masters }),
 	boolField("addresses", func(o *Options) *bool { return &o.Addresses }),
+	boolField("etcd-flags", func(o *Options) *bool { return &o.EtcdFlags }),
+	boolField("member-calls", func(o *Options) *bool { return &o.MemberCalls }),
 	intField("alpha", 0, core.DefaultAlpha, func(o *Options) *int { return &o.Alpha }),
 	intField("delta", 0, 1000, func(o *Options) *int { return &o.Delta }),
 	intField("max-entries", 0, 1_000_000, func(o *Options) *int { return &o.MaxEntries }),

@@ -48,6 +48,14 @@ func (o *Options) Address(s core.Seat, moves int) string {
 	return fmt.Sprintf("10.0.%d.%d", moves, s)
 }
 
+// MachineAt is the inverse of [Options.Address]. It returns core.NoSeat for any other address.
+func MachineAt(address string) (s core.Seat, moves int) {
+	if _, err := fmt.Sscanf(address, "10.0.%d.%d", &moves, &s); err != nil {
+		return core.NoSeat, 0
+	}
+	return s, moves
+}
+
 // sameDelay is the value of Far and FarBack that gives messages between sites the same delay as
 // messages within a site.
 const sameDelay = "same"
@@ -132,6 +140,13 @@ func (o *Options) requirements() []requirement {
 		{"archive requires astray=0", o.Archive > 0 && o.Diverge > 0},
 		{"clock-jump requires wall-clocks=true", o.Rates[FaultClockJump] > 0 && !o.WallClocks},
 		{"revision-keys requires revisions", o.MVCCKeys > 0 && o.MVCCClients == 0},
+		{"etcd-flags requires member-calls=true", o.EtcdFlags && !o.MemberCalls},
+		{"etcd-flags requires rollback-most=0 and lose-most=0", o.EtcdFlags && disasters},
+		{"member-calls requires addresses=true", o.MemberCalls && !o.Addresses},
+		{"member-calls requires rule=majority and witnesses=none", o.MemberCalls && !o.fitsMemberCalls()},
+		{"move requires member-calls=true", o.Rates[FaultMove] > 0 && !o.MemberCalls},
+		{"refusal requires member-calls=true", o.Rates[FaultRefusal] > 0 && !o.MemberCalls},
+		{"stranger requires etcd-flags=true", o.Rates[FaultStranger] > 0 && !o.EtcdFlags},
 		{"dest-damage requires rollback-most=0 and lose-most=0", o.Rates[FaultDestinationDamage] > 0 && disasters},
 	}
 }
@@ -150,6 +165,19 @@ func (o *Options) dropDependent() {
 	}
 	if o.Archive == 0 || o.Rates[FaultRollbackMost]+o.Rates[FaultLoseMost] > 0 {
 		o.Rates[FaultDestinationDamage] = 0
+	}
+	if !o.Addresses || !o.fitsMemberCalls() {
+		o.MemberCalls = false
+	}
+	if !o.MemberCalls {
+		o.Rates[FaultMove] = 0
+		o.Rates[FaultRefusal] = 0
+	}
+	if !o.MemberCalls || o.Rates[FaultRollbackMost]+o.Rates[FaultLoseMost] > 0 {
+		o.EtcdFlags = false
+	}
+	if !o.EtcdFlags {
+		o.Rates[FaultStranger] = 0
 	}
 }
 

@@ -12,10 +12,10 @@ func wipe(w *cluster.World, n *cluster.Node, span int64) {
 		return
 	}
 	w.Counts[config.FaultWipe]++
-	takeDown(w, n, "disk is wiped")
+	n.TakeDown("disk is wiped")
 	n.ReplaceDisk()
 	if span > 2*int64(w.Opts.Lease) {
-		n.Moves++
+		n.Moves = n.NewAddress()
 	}
 }
 
@@ -28,7 +28,7 @@ func loseLog(w *cluster.World, n *cluster.Node, _ int64) {
 		return
 	}
 	w.Counts[config.FaultLogLost]++
-	takeDown(w, n, "log is deleted")
+	n.TakeDown("log is deleted")
 	n.LoseLog()
 }
 
@@ -41,24 +41,14 @@ func unmount(w *cluster.World, n *cluster.Node, span int64) {
 		return
 	}
 	w.Counts[config.FaultUnmounted]++
-	takeDown(w, n, "disk is unmounted")
+	n.TakeDown("disk is unmounted")
 	own := n.TakeImage()
 	n.ReplaceDisk()
 	exchanged := n.DiskChanges
 	w.Later(span*3/2, func() {
 		if n.DiskChanges == exchanged && (w.Budget.MayLoseDisk(n) || w.Budget.Unavailable() == n.Self() && !w.Nemesis.Swapped().Has(n.Seat)) {
-			takeDown(w, n, "original disk is mounted again")
+			n.TakeDown("original disk is mounted again")
 			n.InstallImage(own)
 		}
 	})
-}
-
-// takeDown kills the node's process, if it is running, and restarts it a quarter of a lease period
-// later.
-func takeDown(w *cluster.World, n *cluster.Node, why string) {
-	if n.Up {
-		n.Deaths++
-		n.DieAs(why, false)
-		w.Push(cluster.Event{At: w.Now + int64(w.Opts.Lease)/4, Kind: cluster.EvStart, Node: n.Id()})
-	}
 }

@@ -14,13 +14,30 @@ import (
 
 // add requests that a non-member be added as a voter.
 func add(w *cluster.World, n *cluster.Node, span int64) {
+	if w.Opts.MemberCalls {
+		reserve(w, config.FaultAdd, n, span)
+		return
+	}
 	if in := firstMatch(w, n, isNonMember); in != nil {
 		submitChange(w, config.FaultAdd, in.NewMemberChange(core.MemberOpAdd, nil), span)
 	}
 }
 
-// replace requests that a voter be replaced by a non-voter.
+// reserve requests a reservation for a non-member, which is a voter if the class of the fault is not FaultPromote.
+func reserve(w *cluster.World, class config.Fault, n *cluster.Node, span int64) {
+	if in := firstMatch(w, n, (*cluster.Node).MayEmpty); in != nil && w.Nemesis.PendingChange == nil {
+		o := in.NewReservation(class != config.FaultPromote)
+		o.StartAfter = span / 2
+		submitChange(w, class, o, span)
+	}
+}
+
+// replace requests that a voter be replaced by a non-voter. etcd's API has no such request, so it only adds the voter.
 func replace(w *cluster.World, n *cluster.Node, span int64) {
+	if w.Opts.MemberCalls {
+		reserve(w, config.FaultReplace, n, span)
+		return
+	}
 	if in := firstMatch(w, n, func(n *cluster.Node) bool { return !isVoter(n) }); in != nil {
 		submitChange(w, config.FaultReplace, in.NewMemberChange(core.MemberOpReplace, firstMatch(w, n, isVoter)), span)
 	}
@@ -29,7 +46,13 @@ func replace(w *cluster.World, n *cluster.Node, span int64) {
 // remove requests the removal of a member, which may still be joining. The cluster always keeps at
 // least its initial number of voters minus one.
 func remove(w *cluster.World, n *cluster.Node, span int64) {
-	if isLearner(n) || isVoter(n) && w.Voters().Len() >= w.Opts.Voters().Len() {
+	spare := isVoter(n) && w.Voters().Len() >= w.Opts.Voters().Len()
+	switch {
+	case w.Opts.MemberCalls:
+		if n.Place() != nil && (spare || !isVoter(n)) {
+			submitChange(w, config.FaultRemove, n.NewMemberCall(core.MemberOpRemove), span)
+		}
+	case isLearner(n) || spare:
 		submitChange(w, config.FaultRemove, n.NewMemberChange(core.MemberOpRemove, nil), span)
 	}
 }
@@ -37,10 +60,18 @@ func remove(w *cluster.World, n *cluster.Node, span int64) {
 // promote requests a vote for a learner or for a node whose disk was replaced. If there is no such
 // node, it adds a learner instead.
 func promote(w *cluster.World, n *cluster.Node, span int64) {
-	if in := firstMatch(w, n, func(n *cluster.Node) bool { return isLearner(n) || n.Retired() }); in != nil {
+	in := firstMatch(w, n, func(n *cluster.Node) bool { return isLearner(n) && !n.Place().WantsVote || n.Retired() })
+	switch {
+	case in != nil && w.Opts.MemberCalls && !in.Retired():
+		submitChange(w, config.FaultPromote, in.NewMemberCall(core.MemberOpPromote), span)
+	case in != nil:
 		submitChange(w, config.FaultPromote, in.NewMemberChange(core.MemberOpPromote, nil), span)
-	} else if in := firstMatch(w, n, isNonMember); in != nil {
-		submitChange(w, config.FaultPromote, in.NewMemberChange(core.MemberOpAddLearner, nil), span)
+	case w.Opts.MemberCalls:
+		reserve(w, config.FaultPromote, n, span)
+	default:
+		if in := firstMatch(w, n, isNonMember); in != nil {
+			submitChange(w, config.FaultPromote, in.NewMemberChange(core.MemberOpAddLearner, nil), span)
+		}
 	}
 }
 

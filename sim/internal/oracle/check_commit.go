@@ -62,7 +62,7 @@ func (c *Commits) Sent(env *core.Envelope) *Violation {
 		return c.claim(env.From, m.Commit, "DiscardRequest")
 	case *core.Renewed, *core.Forward, *core.ForwardReply, *core.ReadIndex, *core.Query, *core.QueryReply, *core.Compare, *core.CompareReply,
 		*core.SpaceReport, *core.IntactQuery, *core.IntactReply, *core.DiscardPermit, *core.LogHold, *core.LogRead,
-		*core.Confirm, *core.Confirmed:
+		*core.Confirm, *core.Confirmed, *core.MemberCall, *core.MemberReply:
 		return nil
 	default:
 		panic("sim: unknown message type in the commit-is-chosen check")

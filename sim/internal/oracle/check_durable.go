@@ -75,6 +75,8 @@ func (x *DurableBeforeSend) Sent(env *core.Envelope) *Violation {
 		return nil
 	case *core.SpaceReport, *core.DiscardRequest, *core.IntactQuery, *core.IntactReply, *core.DiscardPermit:
 		return nil // the check discard-confirmed covers these messages
+	case *core.MemberCall, *core.MemberReply:
+		return nil // the check refusal-is-final covers these messages
 	default:
 		panic("sim: unknown message type in the durable-before-send check")
 	}

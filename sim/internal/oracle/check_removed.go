@@ -32,22 +32,22 @@ func (g *ChosenLog) Removed(seat core.Seat) bool {
 // after its removal.
 func (g *ChosenLog) CheckRecipient(env *core.Envelope) *Violation {
 	from := g.removedFrom[env.To]
-	if last := lastDisclosed(env.Msg); from != 0 && last >= from {
+	if last := LastDisclosed(env.Msg); from != 0 && last >= from {
 		return Violated("removed-gets-nothing", "n%d sent %s to n%d, which has not been a member since instance %d", env.From, Describe(env.Msg), env.To, from)
 	}
 	return nil
 }
 
-// lastDisclosed returns the last instance about whose data msg contains information, or 0 if there
+// LastDisclosed returns the last instance about whose data msg contains information, or 0 if there
 // is none.
-func lastDisclosed(msg core.Message) (last core.Instance) {
+func LastDisclosed(msg core.Message) (last core.Instance) {
 	switch m := msg.(type) {
 	case *core.Entries:
 		for _, e := range m.Entries {
 			last = max(last, e.Instance)
 		}
 	case *core.LogReadReply:
-		return lastDisclosed(&core.Entries{Entries: m.Entries})
+		return LastDisclosed(&core.Entries{Entries: m.Entries})
 	case *core.Accept:
 		if len(m.Values) > 0 {
 			last = m.From + core.Instance(len(m.Values)) - 1

@@ -90,8 +90,10 @@ func (g *ChosenLog) noteGenesis(seat core.Seat, genesis *core.Genesis) *Violatio
 // setGenesis makes the voters of genesis the only configuration.
 func (g *ChosenLog) setGenesis(genesis *core.Genesis) {
 	var voters []core.Member
+	listed := genesis.Membership() // only for the listed IDs, which are hashes
 	for _, v := range genesis.Voters {
-		voters = append(voters, core.Member{Name: v.Name, ID: v.Member, Incarnation: v.Incarnation, Datacentre: v.Datacentre, Witness: v.Witness})
+		voters = append(voters, core.Member{Name: v.Name, ID: v.Member, Incarnation: v.Incarnation,
+			Datacentre: v.Datacentre, Witness: v.Witness, EtcdID: listed.Voter(v.Name).EtcdID})
 		g.lastID = max(g.lastID, v.Member)
 	}
 	g.Genesis = genesis

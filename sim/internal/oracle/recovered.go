@@ -79,6 +79,9 @@ func (g *ChosenLog) RecoveriesAt(i core.Instance) (all []RecoveryPoint) {
 // beginCluster replaces the membership with that of a recovered cluster.
 func (g *ChosenLog) beginCluster(r RecoveryPoint) {
 	g.setGenesis(r.Genesis)
+	for k, survivor := range r.Setting.Members.Voters {
+		g.Configurations[0].Voters[k].EtcdID = survivor.EtcdID // it keeps its listed ID from the old cluster
+	}
 	g.settings = append(g.settings, r.Setting)
 	g.open = nil
 	for seat, from := range g.removedFrom {

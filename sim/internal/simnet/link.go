@@ -220,5 +220,7 @@ func (l *Link) put(in core.Lane, f []byte, mark Mark, choice int) {
 }
 
 func (l *Link) packet(mark Mark, epoch uint32, f []byte) *Packet {
-	return &Packet{discards: l.net.processes[l.from].discards, From: l.from, To: l.to, FromLife: l.net.processes[l.from].Life, ToLife: l.net.processes[l.to].Life, Epoch: epoch, Mark: mark, Frame: f}
+	from := l.net.processes[l.from]
+	return &Packet{discards: from.discards, From: l.from, To: l.to, FromLife: from.Life,
+		ToLife: l.net.processes[l.to].Life, Epoch: epoch, Address: from.Address, Mark: mark, Frame: f}
 }

@@ -217,7 +217,7 @@ func (net *Network) read(l *Link, p *Packet) {
 		if !net.checkDecode(l, err, wrong) || !net.checkRoundTrip(l, msgs) {
 			return
 		}
-		net.deliver(l)
+		net.deliver(l, p.Address)
 	}
 }
 
@@ -254,8 +254,9 @@ func (net *Network) checkRoundTrip(l *Link, msgs []byte) bool {
 }
 
 // deliver passes the decoded messages of a frame to the destination process.
-func (net *Network) deliver(l *Link) {
+func (net *Network) deliver(l *Link, address string) {
 	for i := range net.envs {
+		net.envs[i].Address = address
 		l.requests.lastDelivered = net.envs[i].Msg.Kind()
 		net.run.Receive(&net.envs[i])
 	}

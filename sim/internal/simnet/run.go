@@ -33,6 +33,7 @@ type Process struct {
 	Up             bool
 	Life           uint32 // number of times the node has started
 	MaxVersion     byte   // highest protocol version that the latest process supports
+	Address        string // address that the latest process announces in its handshakes
 	discards       uint32 // number of calls to Network.Discard for this node
 	ClusterVersion byte   // cluster version known to the process, or 0 if not yet reported
 }
@@ -43,6 +44,7 @@ type Packet struct {
 	FromLife, ToLife uint32 // start counts of the sender and receiver when the frame was sent
 	Epoch            uint32 // number of connection resets before the frame was sent
 	discards         uint32 // value of the sender's Process.discards when the frame was sent
+	Address          string // address that the sender has announced for the connection
 	Mark             Mark
 	Frame            []byte
 }

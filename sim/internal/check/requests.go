@@ -1,0 +1,126 @@
+package check
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
+	"github.com/openvstorage/arakoon-go/sim/internal/trace"
+)
+
+// This file implements the checks refusal-is-final and update-is-kept. They compare each chosen membership entry with
+// the outcomes that the operator has received.
+
+// requestState holds the state of these checks.
+type requestState struct {
+	checked core.Instance // the last membership entry that was checked
+	// updates holds, for each node, the change of address that an operator has made and the machine has not
+	// followed yet.
+	updates [config.MaxNodes]addressUpdate
+}
+
+// addressUpdate is an address that the operator has recorded for the member with the given listed ID.
+type addressUpdate struct {
+	id      uint64
+	address string
+	former  string // the address that the machine advertised at that time
+}
+
+// checkMemberships checks the membership entries that have been chosen since the last call. A disaster ends these
+// checks, because it can undo any entry, including the one that has made a refusal final.
+func (c *Checker) checkMemberships() {
+	w := c.w
+	if len(w.Truths) > 1 || w.Disaster.HasStruck() {
+		return
+	}
+	g := w.Truth.Log
+	for _, step := range g.MembershipSteps(c.requests.checked) {
+		c.requests.checked = step.Next.Instance
+		if w.Tracing() && (w.Opts.MemberCalls || w.Opts.Rates[config.FaultRemovedDisk] > 0) {
+			w.TraceCluster(trace.World, -1, "instance %d lists %s", step.Next.Instance, oracle.DescribePlaces(step.Next))
+		}
+		if g.VersionAt(step.Old.Instance) >= config.AdmissionVersion {
+			w.Report(checkRefusals(&step, w.Nemesis.Attempts))
+		}
+		for _, n := range c.nodes {
+			advertised := w.Opts.Address(n.Seat, n.OwnMoves())
+			w.Report(c.requests.updates[n.Seat].check(&step, n.Name(), advertised, w.Nemesis.Attempts))
+			w.Report(n.checkNotRecorded(&step))
+		}
+	}
+}
+
+// checkRefusals checks that a step is not the effect of a refused request. Another request with the same effect
+// explains the step, unless it has ended too.
+func checkRefusals(step *oracle.MembershipStep, attempts []*cluster.Attempt) *oracle.Violation {
+	var refused *cluster.Attempt
+	for _, a := range attempts {
+		switch {
+		case a.Done || !performs(step, a):
+		case !a.Refused:
+			return nil
+		default:
+			refused = a
+		}
+	}
+	if refused == nil {
+		return nil
+	}
+	return oracle.Violated("refusal-is-final", "instance %d performs the request to %s, which has been refused",
+		step.Next.Instance, refused)
+}
+
+// performs reports whether the step has the first or only effect of a request.
+func performs(step *oracle.MembershipStep, a *cluster.Attempt) bool {
+	old, next := &step.Old, &step.Next
+	id := a.Request.Node.EtcdID
+	before := old.FindListed(id)
+	after := next.FindListed(id)
+	switch byCall := a.Request.Call != 0; a.Request.Op {
+	case core.MemberOpReserve:
+		return before == nil && after != nil
+	case core.MemberOpMove:
+		address := a.Request.Node.Address
+		return before != nil && after != nil && before.Address != address && after.Address == address
+	case core.MemberOpRemove:
+		if byCall {
+			return before != nil && (after == nil || before.Name != "" && step.Removes(before.Name))
+		}
+		return step.Removes(a.Name)
+	case core.MemberOpAddLearner:
+		return old.Find(a.Name) == nil && next.Find(a.Name) != nil && next.Joining != a.Name
+	default:
+		if byCall {
+			return before != nil && before.ID == 0 && before.Name == next.Change.Added.Name && old.Joining != a.Name
+		}
+		return old.Joining != a.Name && next.Joining == a.Name && next.Replaces == a.Request.Old
+	}
+}
+
+// check checks that only an operator changes the address that an operator has recorded, as long as the machine has not
+// moved from the address that the cluster knew. A move of which the cluster learns only after the update looks like
+// a later one.
+func (u *addressUpdate) check(step *oracle.MembershipStep, name, advertised string,
+	attempts []*cluster.Attempt) *oracle.Violation {
+	member := step.Next.Find(name)
+	if added := &step.Next.Change.Added; added.Name == name {
+		member = added
+	}
+	requested := slices.ContainsFunc(attempts, func(a *cluster.Attempt) bool {
+		return a.Name == name && a.Request.Op == core.MemberOpMove && performs(step, a)
+	})
+	switch {
+	case member == nil:
+	case requested:
+		before := step.Old.Find(name)
+		*u = addressUpdate{id: member.ListedID(), address: member.Address, former: cmp.Or(before.Former, before.Address)}
+	case u.id == member.ListedID() && u.former == advertised && member.Address != u.address:
+		return oracle.Violated("update-is-kept",
+			"instance %d gives %s the address %s, although an operator has recorded %s and the machine has not moved since",
+			step.Next.Instance, name, member.Address, u.address)
+	}
+	return nil
+}
