@@ -80,6 +80,21 @@ var (
 	BugRemovedMisleads     = bug("removed-misleads", "seed 240000000000001", "removed-is-ignored", "a node without a vote believes a removed member although it follows a master")
 	BugFoundsAnew          = bug("founds-anew", "test TestFirstBoot_IsRefusedIfTheStoreOrTheFileNamesACluster", "", "a node with an empty log bootstraps a new cluster although its configuration or store refers to an existing one")
 
+	// The decision at startup, the admission of disks, and the membership calls of etcd's API.
+	BugTokenIgnored          = bug("token-ignored", "seed 290000000000006", "admitted-only", "an empty node replaces an explicit token with that of the cluster which responds")
+	BugFoundsAtOnce          = bug("founds-at-once", "seed 290000000000002", "no-second-cluster", "an empty node that lists only itself bootstraps without listening for its cluster")
+	BugReservationUnknown    = bug("reservation-unknown", "seed 290000000000001", "liveness", "an empty node refuses to start although the cluster has a reservation for its address")
+	BugLateCallIgnored       = bug("late-call-ignored", "seed 290000000000005", "no-second-cluster", "a wiped member that has bootstrapped keeps serving when its cluster calls it")
+	BugAnyAddress            = bug("any-address", "seed 290000000000002", "admitted-only", "an empty disk with the name of a member is admitted at any address")
+	BugRemovedDiskByName     = bug("removed-disk-by-name", "seed 290000000000003", "admitted-only", "a removed disk passes for a replacement once its name is in use again")
+	BugRemovedTakesPlace     = bug("removed-takes-place", "seed 290000000000005", "admitted-only", "a removed disk takes the reservation of its successor")
+	BugRefusedExits          = bug("refused-exits", "seed 290000000000001", "true-removal", "a node exits as a removed member as soon as any peer refuses it")
+	BugUpdateUndone          = bug("update-undone", "seed 290000000000001", "update-is-kept", "a member that still advertises its former address undoes an operator's update")
+	BugCallInAnyBallot       = bug("call-in-any-ballot", "seed 280000000000487", "refusal-is-final", "a master executes a delayed copy of a call that an earlier master has refused")
+	BugRefusedCallRepeated   = bug("refused-call-repeated", "seed 280000000000060", "refusal-is-final", "a master executes a duplicate of a call that it has refused")
+	BugRefusalLeavesProposal = bug("refusal-leaves-proposal", "test TestMembers_ARefusalVoidsTheProposalOfAnEarlierMaster", "", "a master refuses a request that an earlier master has proposed, without voiding that proposal")
+	BugSelfRemovalEarly      = bug("self-removal-early", "seed 280000000000047", "one-configuration", "a node reports its own removal before the new voters have chosen an entry")
+
 	// Rolled-back majorities and recovered clusters.
 	BugHistoriesNotCompared   = bug("histories-not-compared", "scenario abandoned-shorter", "", "a node accepts entries without comparing the sender's history with its own")
 	BugConflictIgnored        = bug("conflict-ignored", "scenario abandoned-longer", "one-history", "a node drops a message that proves a conflict, and keeps running")
