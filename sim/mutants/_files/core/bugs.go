@@ -197,7 +197,7 @@ var (
 	BugMasterReadsBehind       = bug("master-reads-behind", "seed 130000000000016", "one-lease-holder,linearizable", "the master serves reads before it has applied an update that a follower has acknowledged")
 	BugReadsDuringReplay       = bug("reads-during-replay", "seed 130000000000015", "fresh-reads", "a restarted node serves reads while it replays its log")
 	BugReplayEndsAtContact     = bug("replay-ends-at-contact", "seed 8", "reads-after-restart", "a restarted node serves reads once it has applied the commit index that a master has announced")
-	BugGraceIgnoresMaster      = bug("grace-ignores-master", "replay --go-on --quiet ci:2", "reads-after-restart", "the grace period of a restarted node ends although the node has reached a master")
+	BugGraceIgnoresMaster      = bug("grace-ignores-master", "seed 94", "reads-after-restart", "the grace period of a restarted node ends although the node has reached a master")
 	BugKeepAliveBeforeGrant    = bug("keep-alive-before-grant", "seed 110000000000167", "client-leases", "the master evaluates a keep-alive before it has applied the grant that a follower has acknowledged")
 
 	// Responses to an earlier process or request.
@@ -218,7 +218,7 @@ var (
 	BugFirstStepDecides     = bug("first-step-decides", "seed 140000000000007", "linearizable", "only the first step of a sequence is checked for permission")
 	BugLowerEndDecides      = bug("lower-end-decides", "seed 140000000000009", "linearizable", "only the lowest key of a range is checked for permission")
 	BugPrefixEndIncluded    = bug("prefix-end-included", "seed 140000000000060", "linearizable", "a role on a prefix permits a range that includes the first key after that prefix")
-	BugLastAdminGoes        = bug("last-admin-goes", "seed 260000000000003", "linearizable", "the last admin can be removed or lose the admin role")
+	BugLastAdminGoes        = bug("last-admin-goes", "seed 260000000000002", "linearizable", "the last admin can be removed or lose the admin role")
 
 	// Named roles, etcd's Auth service and revocations with a time.
 	BugNamedRoleIsNative     = bug("named-role-is-native", "seed 260000000000001", "linearizable", "the permissions of a role that was created through etcd's API also apply to native keys")
@@ -252,7 +252,7 @@ var (
 	BugMissingFunctionSkipped = bug("missing-function-skipped", "scenario function-missed", "", "a node that lacks the function of a chosen call returns an error instead of stopping at that call")
 
 	// Watches on the native key space.
-	BugSnapshotUntold     = bug("snapshot-untold", "seed 36", "told-once", "watchers miss the changes that arrive in a snapshot")
+	BugSnapshotUntold     = bug("snapshot-untold", "seed 152", "told-once", "watchers miss the changes that arrive in a snapshot")
 	BugToldTwice          = bug("told-twice", "seed 2", "told-once", "a watch that resumes on another node repeats the last instance that it delivered")
 	BugRefusedTold        = bug("refused-told", "seed 18", "told-once", "a failed test-and-set is reported to watchers as a change")
 	BugFunctionsUntold    = bug("functions-untold", "seed 214", "told-once", "writes by user functions are not reported to watchers")
