@@ -80,7 +80,7 @@ var registry = []Check{
 		Summary:     "a membership request that was refused never takes effect",
 		Explanation: "The membership has changed although the operator was told that it would not. The cluster may depend on a machine that does not exist."},
 	{ID: "update-is-kept", Source: "internal/check/requests.go",
-		Summary:     "an address that an operator has recorded for a member stays until the member moves",
+		Summary:     "a member that still advertises its former address does not undo an operator's update",
 		Explanation: "A member has undone an operator's update of its address, so the machine at the new address is refused."},
 	{ID: "one-history", Source: "internal/oracle/check_branch.go",
 		Summary:     "after a rollback of a majority or a recovery, no node mixes two histories, proof of a conflict stops the cluster, and a recovered cluster waits for a majority of its voters",

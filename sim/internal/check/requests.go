@@ -100,9 +100,11 @@ func performs(step *oracle.MembershipStep, a *cluster.Attempt) bool {
 	}
 }
 
-// check checks that only an operator changes the address that an operator has recorded, as long as the machine has not
-// moved from the address that the cluster knew. A move of which the cluster learns only after the update looks like
-// a later one.
+// check checks that a member which stays at its former address does not undo an update. advertised is the address
+// of its machine.
+//
+// Any other address ends the check for that update. The cluster must take it for a later move, even if it comes from a
+// delayed message, or from a move before the update that the cluster had not heard of.
 func (u *addressUpdate) check(step *oracle.MembershipStep, name, advertised string,
 	attempts []*cluster.Attempt) *oracle.Violation {
 	member := step.Next.Find(name)
@@ -110,17 +112,20 @@ func (u *addressUpdate) check(step *oracle.MembershipStep, name, advertised stri
 		member = added
 	}
 	requested := slices.ContainsFunc(attempts, func(a *cluster.Attempt) bool {
-		return a.Name == name && a.Request.Op == core.MemberOpMove && performs(step, a)
+		return !a.Done && a.Name == name && a.Request.Op == core.MemberOpMove && performs(step, a)
 	})
 	switch {
 	case member == nil:
 	case requested:
 		before := step.Old.Find(name)
 		*u = addressUpdate{id: member.ListedID(), address: member.Address, former: cmp.Or(before.Former, before.Address)}
-	case u.id == member.ListedID() && u.former == advertised && member.Address != u.address:
+	case u.id != member.ListedID() || member.Address == u.address:
+	case member.Address == u.former && advertised == u.former:
 		return oracle.Violated("update-is-kept",
 			"instance %d gives %s the address %s, although an operator has recorded %s and the machine has not moved since",
 			step.Next.Instance, name, member.Address, u.address)
+	default:
+		*u = addressUpdate{}
 	}
 	return nil
 }
