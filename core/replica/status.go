@@ -195,6 +195,9 @@ func (r *Replica) Status(now core.Time) Status {
 	s.Elections = r.elections
 	s.MastersSeen = r.masters.count
 	s.WasRemoved = n.WasRemoved()
+	if s.Vote == core.VoteCounts && n.NotifiedOfRemoval() { // its own log ends before the removal
+		s.Vote = core.VoteRetired
+	}
 	s.RemovedForGood = n.RemovedForGood()
 	s.Places = n.Places()
 	s.RefusedNodes = n.RefusedNodes()

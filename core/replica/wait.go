@@ -28,8 +28,9 @@ const (
 	WaitBootstrapPermission WaitReason = "empty, may not bootstrap"
 	WaitLacksLog            WaitReason = "store without a log"
 	WaitListening           WaitReason = "empty, listening for calls"
-	WaitCalled              WaitReason = "empty, called by a cluster" // Names is the caller
-	WaitFirstBoot           WaitReason = "first boot, voters missing" // Names
+	WaitCalled              WaitReason = "empty, called by a cluster"              // Names is the caller
+	WaitFirstBoot           WaitReason = "first boot, voters missing"              // Names
+	WaitFirstBootAddress    WaitReason = "first boot, a voter has another address" // Names are missing
 	WaitFirstVoter          WaitReason = "first boot, another voter bootstraps"
 	WaitConfirmation        WaitReason = "first boot, confirmations missing" // Names
 	WaitVoters              WaitReason = "recovered, voters missing"         // Count of the Names must join
@@ -144,6 +145,8 @@ func (r *Replica) waitingFor(now core.Time) Wait {
 		return Wait{Reason: WaitLacksLog}
 	case listening:
 		return Wait{Reason: WaitListening}
+	case n.Role() == core.RoleBlank && len(missing) > 0 && n.Refused()[core.RefusedAddress] > 0:
+		return Wait{Reason: WaitFirstBootAddress, Names: missing}
 	case n.Role() == core.RoleBlank && len(missing) > 0:
 		return Wait{Reason: WaitFirstBoot, Names: missing}
 	case n.Role() == core.RoleBlank:

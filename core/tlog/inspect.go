@@ -65,6 +65,13 @@ func Owner(d disk.Disk, dir string) (cluster, node string) {
 	return id.cluster, id.node
 }
 
+// Blank reports whether dir certainly holds a log without a genesis, and therefore without promises or entries. The ID
+// file names a protocol version before any record that requires one is written.
+func Blank(d disk.Disk, dir string) bool {
+	id, _, err := readID(d, dir)
+	return err == nil && id.minVersion == 0 && RefuseOldCluster(d, dir) == nil
+}
+
 // Exists reports whether dir contains an ID file or any segment file.
 func Exists(d disk.Disk, dir string) (bool, error) {
 	names, err := d.List(dir)

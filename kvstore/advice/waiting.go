@@ -55,6 +55,9 @@ var waitTexts = map[replica.WaitReason]string{
 	replica.WaitFirstBoot: "first boot: waiting for {names}. To bootstrap without waiting, start the other nodes " +
 		"with --bootstrap-without {csv}, provided that they form a majority and that the cluster has never run. A " +
 		"voter that starts later gets its vote automatically",
+	replica.WaitFirstBootAddress: "first boot: waiting for {names}. A node has responded under a member's name, but lists " +
+		"itself with another peer URL. Next: give all members the same --initial-cluster, with the same spelling, and " +
+		"check that none of its URLs leads to another cluster",
 	replica.WaitFirstVoter: "first boot: waiting for the first voter to bootstrap the cluster",
 	replica.WaitConfirmation: "first boot: waiting for confirmation from {names}. If a node is permanently lost, " +
 		"start this node with --bootstrap-without {csv}",
@@ -75,10 +78,12 @@ var waitTexts = map[replica.WaitReason]string{
 		"directories to a safe place and start it with empty ones",
 	replica.WaitObsoleteUnmerged: "{detail}",
 	replica.WaitRemoved: "this node was removed from the cluster and receives no data. Next: shut it down once the " +
-		"change is complete, or run arakoon member add {node}",
+		"change is complete, or run arakoon member add {node}. If another machine has taken its name and has " +
+		"failed, run arakoon member promote {node}",
 	replica.WaitUnadmitted: "the cluster refuses this node, because it lists no member {node} at this node's peer URL. " +
 		"Next: check that the peers belong to the right cluster, and compare the URL with etcdctl member list. If the " +
-		"member has moved, record its new URL with etcdctl member update",
+		"member has moved, record its new URL with etcdctl member update. If the URLs differ only in their spelling, " +
+		"restart the node",
 	replica.WaitStoppedByCall: "this node has created a new cluster, but a running cluster lists it as a member, so it " +
 		"has probably lost an earlier disk: it serves nothing and keeps its files. Next: to rejoin that cluster, stop " +
 		"the node, move its files to a safe place, and start it again. To keep the new cluster instead: " +

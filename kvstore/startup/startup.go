@@ -3,7 +3,7 @@
 //
 //	directory                    with a configuration file   with etcd's flags
 //	holds etcd's data            refuse                      Convert
-//	holds a log                  Resume                      Resume
+//	holds a log                  Resume                      Resume, unless the node has never joined a cluster
 //	empty, remains of etcd                                   refuse
 //	empty, a cluster responds                                Join if it has a place for the node, or else refuse
 //	empty, may bootstrap         Bootstrap                   Bootstrap
@@ -55,6 +55,9 @@ type Directory struct {
 	Path, LogPath string // of the data directory and the log directory, for error messages
 	// ClusterID and Name identify the owner of the log. Both are empty if there is no log.
 	ClusterID, Name string
+	// Blank is true if there are a log and a store, but the node has never joined a cluster with them. With etcd's
+	// flags, it then counts as empty, so that an operator can correct the flags of a node that was not admitted.
+	Blank bool
 	// OnlyMember is true if the files show that the cluster has no other member. It matters only if Name is
 	// not the configured name.
 	OnlyMember bool
@@ -88,6 +91,8 @@ type Decision struct {
 	// ExplicitBootstrap and ListenFirst are the values of the fields of core.Config.
 	ExplicitBootstrap bool
 	ListenFirst       time.Duration
+	// SetAside is true if the blank files must be set aside first, because they have another Name or ClusterID.
+	SetAside bool
 }
 
 // maxListening limits the time for which a node listens before it bootstraps. The members of a running cluster
@@ -135,7 +140,7 @@ func decideLikeEtcd(c Config, d Directory, peers []recovery.Peer, decision Decis
 	case d.EtcdData != "" || d.Converting:
 		decision.Action = Convert
 		decision.ExplicitBootstrap = true // the flags of a cluster's first member often name only that member
-	case d.ClusterID != "":
+	case d.ClusterID != "" && !d.Blank:
 		decision.Action = Resume
 	case d.KeptEtcdData && !d.HasFiles:
 		return decision, fmt.Errorf("%s holds etcd's data from before a conversion, but the node has no files of its own. "+
@@ -147,7 +152,13 @@ func decideLikeEtcd(c Config, d Directory, peers []recovery.Peer, decision Decis
 	case !c.Alone && len(peers) == 0:
 		decision.Action = Wait
 	default:
-		return decideForEmptyNode(c, peers, decision)
+		if c.DefaultClusterID {
+			c.ClusterID = decision.ClusterID // an earlier start may have learned it
+		}
+		decision.ClusterID = c.ClusterID
+		decision, err := decideForEmptyNode(c, peers, decision)
+		decision.SetAside = d.Blank && (decision.ClusterID != d.ClusterID || decision.Name != d.Name)
+		return decision, err
 	}
 	return decision, nil
 }
@@ -212,7 +223,7 @@ func placeIn(c Config, p recovery.Peer) (address string, err error) {
 	if address := c.spellingAmong(place.Addresses); address != "" {
 		return address, nil
 	}
-	return "", fmt.Errorf("this empty node has the peer URL %s, but the cluster of %s lists its member %s at %s. "+
+	return "", fmt.Errorf("this empty node has the peer URL %s, but the cluster of %s lists another for its member %s (%s). "+
 		"Next: check that the URLs in --initial-cluster lead to the right cluster. If the member has moved, record its "+
 		"new URL with etcdctl member update", c.PeerURLs(c.Address), p.Name, c.Name, c.describe(place.Addresses))
 }
@@ -227,9 +238,9 @@ func reservationIn(c Config, p recovery.Peer) (address string, err error) {
 	if address := c.spellingAmong(reserved); address != "" {
 		return address, nil
 	}
-	return "", fmt.Errorf("the cluster of %s has no member %s, and expects new members at %s. Next: check that the URLs in "+
-		"--initial-cluster lead to the right cluster. If this node is new to it, run etcdctl member add %[2]s --peer-urls %[4]s",
-		p.Name, c.Name, c.describe(reserved), c.PeerURLs(c.Address))
+	return "", fmt.Errorf("the cluster of %s has no member %s, and nobody has added the peer URL %s (added URLs: %s). "+
+		"Next: check --name, and that the URLs in --initial-cluster lead to the right cluster. If this node is new to "+
+		"it, run etcdctl member add %[2]s --peer-urls %[3]s", p.Name, c.Name, c.PeerURLs(c.Address), c.describe(reserved))
 }
 
 // spellingAmong returns the first of the addresses that leads to the node, or "" if there is none.
@@ -249,5 +260,5 @@ func (c *Config) describe(addresses []string) string {
 			urls = append(urls, c.PeerURLs(address))
 		}
 	}
-	return cmp.Or(strings.Join(urls, " or "), "no URL")
+	return cmp.Or(strings.Join(urls, " or "), "none")
 }

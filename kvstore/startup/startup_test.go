@@ -80,11 +80,11 @@ func TestDecide_AnEmptyNodeJoinsOnlyAClusterThatHasItsPlace(t *testing.T) {
 		"lost disk, new":         {change: stateNew, peers: []recovery.Peer{cluster("ours", own)}, token: "ours"},
 		"lost disk, no token":    {change: noToken, peers: []recovery.Peer{cluster("x", own)}, token: "x"},
 		"lost disk, other token": {peers: []recovery.Peer{cluster("x", own)}, refusal: `the token "x"`},
-		"other URL":              {peers: []recovery.Peer{cluster("ours", elsewhere)}, refusal: "c at URL elsewhere"},
+		"other URL":              {peers: []recovery.Peer{cluster("ours", elsewhere)}, refusal: "member c (URL elsewhere)"},
 		"other name":             {peers: []recovery.Peer{cluster("ours", place("b", "at c"))}, refusal: "has no member c"},
 		"reservation":            {peers: []recovery.Peer{cluster("x", reservation)}, token: "x"},
 		"reservation, new":       {change: stateNew, peers: []recovery.Peer{cluster("x", reservation)}, want: Bootstrap},
-		"other reservation":      {peers: []recovery.Peer{cluster("ours", place("", "at d"))}, refusal: "at URL at d"},
+		"other reservation":      {peers: []recovery.Peer{cluster("ours", place("", "at d"))}, refusal: "added URLs: URL at d"},
 		"name of a member":       {peers: []recovery.Peer{cluster("ours", elsewhere, reservation)}, refusal: "URL elsewhere"},
 		"one stale address":      {peers: []recovery.Peer{cluster("x", elsewhere), cluster("ours", own)}, token: "ours"},
 		"learner and voter":      {peers: []recovery.Peer{cluster("ours"), cluster("ours", elsewhere)}, refusal: "URL elsewhere"},
@@ -112,6 +112,18 @@ func TestDecide_LeavesTheAddressToAClusterThatCannotReportIt(t *testing.T) {
 		_, err = Decide(etcdConfig(nil), Directory{}, []recovery.Peer{p})
 		require.ErrorContains(t, err, "token")
 	}
+}
+
+func TestDecide_ANodeThatHasNeverJoinedFollowsItsCorrectedFlags(t *testing.T) {
+	blank := Directory{ClusterID: "mistake", Name: "c", Blank: true, HasFiles: true}
+	decision, err := Decide(etcdConfig(stateNew), blank, []recovery.Peer{cluster("ours", place("c", "AT C"))})
+	require.NoError(t, err)
+	want := Decision{Action: Join, Name: "c", Address: "AT C", ClusterID: "ours", ExplicitBootstrap: true, SetAside: true}
+	require.Equal(t, want, decision)
+
+	decision, err = Decide(etcdConfig(func(c *Config) { stateNew(c); noToken(c) }), blank, []recovery.Peer{{}})
+	require.NoError(t, err)
+	require.Equal(t, Decision{Action: Bootstrap, Name: "c", Address: "at c", ClusterID: "mistake"}, decision)
 }
 
 // Limit: Time for which a node that lists only itself listens before it bootstraps

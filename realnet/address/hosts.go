@@ -159,11 +159,11 @@ const lookupTimeout = 3 * time.Second
 // SameResolvedEndpoint is like SameEndpoint, but also compares the IP addresses of host names, as etcd does. It may
 // block for a few seconds per name. A name that cannot be resolved equals only itself.
 func SameResolvedEndpoint(a, b string) bool {
-	return SameEndpoint(a, b) || shareEndpoint(a, b, Resolve)
+	return SameEndpoint(a, b) || shareEndpoint(a, b, resolve)
 }
 
-// Resolve returns the IP addresses of a host, or nil if it cannot be resolved within a few seconds.
-func Resolve(host string) (ips []string) {
+// resolve returns the IP addresses of a host, or nil if it cannot be resolved within a few seconds.
+func resolve(host string) (ips []string) {
 	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
 	defer cancel()
 	found, _ := net.DefaultResolver.LookupHost(ctx, host) // the result is empty after an error

@@ -30,6 +30,8 @@ type Health struct {
 	Behind   bool   `json:"behind,omitempty"`    // the node lags or is rebuilding its state
 	Hanging  string `json:"hanging,omitempty"`   // description of an operation that is stuck
 	Waiting  string `json:"waiting,omitempty"`   // reason why the node cannot participate fully
+	// StoppedByCall is true if the node has created a cluster, and has stopped because another one lists it as a member.
+	StoppedByCall bool `json:"stopped_by_call,omitempty"`
 	// SizeExceeded is true while the live data exceeds max_data_bytes, so that the node refuses updates that add data.
 	SizeExceeded bool `json:"size_exceeded,omitempty"`
 	// Undecided is the instance that log damage keeps the cluster from deciding, or 0 if there is

@@ -3,6 +3,7 @@ package etcdflags
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io/fs"
 	"log/slog"
@@ -16,6 +17,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/internal/systemd"
 	"github.com/openvstorage/arakoon-go/cmd/internal/term"
 	"github.com/openvstorage/arakoon-go/core/disk"
+	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/core/tlog"
 	"github.com/openvstorage/arakoon-go/kvstore/recovery"
 	"github.com/openvstorage/arakoon-go/kvstore/startup"
@@ -30,6 +32,7 @@ func (s *settings) examineDirectory() startup.Directory {
 	d := startup.Directory{Path: s.dataDir(), LogPath: s.tlogDir(), EtcdData: server.FindEtcdData(s.dataDir())}
 	if log, err := offline.Open(s.tlogDir(), ""); err == nil {
 		d.ClusterID, d.Name = tlog.Owner(log, ".")
+		d.Blank = tlog.Blank(log, ".")
 	}
 	_, err := os.Lstat(filepath.Join(s.dataDir(), recovery.DisabledEtcdDir))
 	d.KeptEtcdData = err == nil
@@ -42,7 +45,12 @@ func (s *settings) examineDirectory() startup.Directory {
 func examineNodeFiles(d *startup.Directory, cfg *config.Config) {
 	owner := cfg.Nodes[0]
 	d.HasFiles = offline.HasFiles(&owner)
-	if d.Name != "" && d.Name != owner.Name && len(cfg.Nodes) == 1 { // otherwise the costly result is not needed
+	if d.Blank { // the store may be left from an earlier log
+		owner.Name = d.Name
+		store, err := offline.DescribeStore(filepath.Join(owner.StoreDir(), owner.StoreFile()))
+		d.Blank = err == nil && store.Instance == 0
+	}
+	if d.Name != "" && d.Name != cfg.Nodes[0].Name && len(cfg.Nodes) == 1 { // otherwise the costly result is not needed
 		owner.Name = d.Name
 		d.OnlyMember = offline.IsOnlyMember(&owner, d.ClusterID)
 	}
@@ -80,6 +88,11 @@ func (s *settings) beforeStart(a *term.App, cfg *config.Config, log *slog.Logger
 	}
 	cfg.ClusterID = decision.ClusterID
 	cfg.ExplicitBootstrap = decision.ExplicitBootstrap
+	if decision.SetAside {
+		if err := s.setBlankFilesAside(cfg); err != nil {
+			return nil, err
+		}
+	}
 	if decision.Action != startup.Convert {
 		useSpelling(&cfg.Nodes[0], server.NodesOf(cfg)[0].LogAddress(), decision.Address)
 		return nil, s.lockOutEtcd(log)
@@ -116,6 +129,25 @@ func (s *settings) awaitDecision(ctx context.Context, cfg *config.Config, progre
 			"are running. Only if the cluster has never run, restart all members with --initial-cluster-state new")
 	}
 	return decision, ctx.Err()
+}
+
+// setBlankFilesAside renames the files that an earlier start has created under another name or token.
+func (s *settings) setBlankFilesAside(cfg *config.Config) error {
+	owner := cfg.Nodes[0]
+	owner.Name = s.directory.Name
+	rc, err := server.ConfigOf(cfg, &owner)
+	if err != nil {
+		return err
+	}
+	files, err := rc.Files()
+	if err != nil {
+		return err
+	}
+	lock, err := files.Log.Lock(files.LogDir)
+	if err != nil {
+		return err
+	}
+	return errors.Join(replica.RenameAside(files, ".aside-blank"), lock.Unlock())
 }
 
 // useSpelling makes the node, whose address is own, advertise the hosts of the recorded address instead, unless

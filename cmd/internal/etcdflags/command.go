@@ -63,7 +63,10 @@ mapped, ignored or refused. The global flags of arakoon do not apply.`,
 func prepare(s *settings) (*config.Config, error) {
 	d := &s.directory
 	*d = s.examineDirectory()
-	m := machine{hasData: d.ClusterID != "" || d.EtcdData != "" || d.KeptEtcdData, resolve: address.Resolve}
+	m := machine{
+		hasData:      d.ClusterID != "" && !d.Blank || d.EtcdData != "" || d.KeptEtcdData,
+		sameEndpoint: address.SameResolvedEndpoint,
+	}
 	m.hostname, _ = os.Hostname() // cannot fail on Linux and macOS
 	cfg, err := s.translate(m)
 	if err != nil {

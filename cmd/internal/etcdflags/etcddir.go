@@ -82,7 +82,10 @@ func (s *settings) useMembers(cfg *config.Config, members []etcdsnapshot.Member,
 		// Later starts take both values from the flags, and a node with another address assumes that it has moved.
 		own := &cfg.Nodes[0]
 		own.Learner = m.Learner
-		if own.Name != n.Name || own.MessagingPort != n.MessagingPort || !sameElements(own.IPs, n.IPs) {
+		inFlags := address.Address{IPs: own.IPs, MessagingPort: own.MessagingPort}
+		inData := address.Address{IPs: n.IPs, MessagingPort: n.MessagingPort}
+		own.IPs = n.IPs // the spelling by which the other members know this one
+		if own.Name != n.Name || !address.SameResolvedEndpoint(inFlags.String(), inData.String()) {
 			s.err = cmp.Or(s.err, fmt.Errorf("the flags give this member another name or peer URL than etcd's data. "+
 				"Next: pass --name %q --initial-advertise-peer-urls %q", m.Name, strings.Join(m.PeerURLs, ",")))
 		}

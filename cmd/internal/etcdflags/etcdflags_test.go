@@ -203,11 +203,26 @@ func TestTheReferencePageIsCurrent(t *testing.T) {
 	assert.Equal(t, string(page), string(text), "run this test with -rewrite")
 }
 
-func TestANodeAdvertisesItsEntryInTheInitialClusterIfThatLeadsToIt(t *testing.T) {
-	resolve := func(host string) []string {
-		return map[string][]string{"pod": {"10.0.0.1"}, "10.0.0.1": {"10.0.0.1"}, "10.0.0.2": {"10.0.0.2"}}[host]
+func TestANodeKeepsItsEntryInTheInitialClusterUnlessItHasMoved(t *testing.T) {
+	resolves := func(a, b string) bool { return a == "pod messaging=1" && b == "10.0.0.1 messaging=1" }
+	for _, test := range []struct {
+		entry, advertised string
+		hasData, alone    bool
+		want              string
+	}{
+		{entry: "pod", advertised: "10.0.0.1", want: "pod"},
+		{entry: "pod", advertised: "10.0.0.2", want: "pod"},
+		{entry: "pod", advertised: "10.0.0.1", alone: true, want: "pod"},
+		{entry: "pod", advertised: "10.0.0.1", hasData: true, want: "pod"},
+		{entry: "pod", advertised: "0.0.0.0", hasData: true, want: "pod"},
+		{entry: "pod", advertised: "10.0.0.2", hasData: true, want: "pod,10.0.0.2"},
+		{entry: "pod", advertised: "10.0.0.1", hasData: true, alone: true, want: "pod,10.0.0.1"},
+		{entry: "pod", advertised: "other", hasData: true, want: "other"},
+		{entry: "10.0.0.1", advertised: "10.0.0.2", hasData: true, want: "10.0.0.2"},
+	} {
+		self := config.Node{IPs: []string{test.advertised}, MessagingPort: 1}
+		listed := config.Node{IPs: []string{test.entry}, MessagingPort: 1}
+		newSettings().reconcilePeerURLs(&self, &listed, test.alone, machine{hasData: test.hasData, sameEndpoint: resolves})
+		require.Equal(t, test.want, strings.Join(self.IPs, ","), "%+v", test)
 	}
-	require.Equal(t, []string{"pod"}, chooseSpelling([]string{"pod"}, []string{"10.0.0.1"}, resolve))
-	require.Equal(t, []string{"10.0.0.2"}, chooseSpelling([]string{"pod"}, []string{"10.0.0.2"}, resolve), "it has moved")
-	require.Equal(t, []string{"10.0.0.2", "gone"}, chooseSpelling([]string{"gone"}, []string{"10.0.0.2"}, resolve))
 }

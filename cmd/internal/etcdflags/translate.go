@@ -16,9 +16,9 @@ import (
 
 // machine holds the facts about this machine on which the translation depends.
 type machine struct {
-	hostname string
-	hasData  bool                       // etcd or Arakoon has run in the data directory
-	resolve  func(host string) []string // see address.Resolve
+	hostname     string
+	hasData      bool                   // etcd or Arakoon has run in the data directory
+	sameEndpoint func(a, b string) bool // see address.SameResolvedEndpoint
 }
 
 const (

@@ -152,10 +152,7 @@ func (s *settings) translateMembers(cfg *config.Config, m machine) {
 		for _, e := range s.endpoints(source) {
 			s.addPeerURL(self, source, e)
 		}
-		// A node that lists only itself must keep the spelling of release 0.4.0, or it would take itself for a copy.
-		if listed.MessagingPort == self.MessagingPort && len(cfg.Nodes) > 1 {
-			self.IPs = chooseSpelling(listed.IPs, self.IPs, m.resolve)
-		}
+		s.reconcilePeerURLs(self, &listed, len(cfg.Nodes) == 1, m)
 	}
 	if len(cfg.Nodes) == 1 && slices.ContainsFunc(self.IPs, address.Wildcard) {
 		self.IPs = []string{"localhost"} // no peer dials a single node
@@ -163,24 +160,33 @@ func (s *settings) translateMembers(cfg *config.Config, m machine) {
 	s.completeMembers(cfg)
 }
 
-// chooseSpelling returns the hosts that the node advertises, given those of its entry in --initial-cluster and those of
-// --initial-advertise-peer-urls. Like etcd, it prefers the entry if both lead to the same address. A pod often has
-// a lasting name in the first flag and its current IP address in the second, and must be recognized with its next one.
+// reconcilePeerURLs sets the peer address of the node self, which is that of --initial-advertise-peer-urls, if its
+// entry in --initial-cluster differs.
 //
-// If a name cannot be resolved, the node may have moved or the DNS server may be down, so it advertises all hosts.
-func chooseSpelling(listed, advertised []string, resolve func(host string) []string) []string {
-	if len(listed) == 0 || sameElements(listed, advertised) {
-		return advertised
+// As in etcd, the entry identifies an empty node. A pod often has a lasting name there and its current IP address in the
+// other flag, and must be recognized after the loss of both its disk and that address. A node with data moves by
+// advertising another address, so it cannot simply ignore that flag.
+func (s *settings) reconcilePeerURLs(self, listed *config.Node, alone bool, m machine) {
+	entry := address.Address{IPs: listed.IPs, MessagingPort: listed.MessagingPort}
+	advertised := address.Address{IPs: self.IPs, MessagingPort: self.MessagingPort}
+	samePort := entry.MessagingPort == advertised.MessagingPort
+	if len(entry.IPs) == 0 || slices.ContainsFunc(entry.IPs, address.Wildcard) || samePort && sameElements(entry.IPs, self.IPs) {
+		return
 	}
-	entry := resolve(listed[0])
-	own := resolve(advertised[0])
+	agree := m.sameEndpoint(entry.String(), advertised.String())
 	switch {
-	case len(entry) == 0 || len(own) == 0:
-		return slices.Compact(slices.Sorted(slices.Values(slices.Concat(listed, advertised))))
-	case len(listed) == len(advertised) && slices.ContainsFunc(entry, func(ip string) bool { return slices.Contains(own, ip) }):
-		return listed
-	default:
-		return advertised
+	case !m.hasData, slices.ContainsFunc(self.IPs, address.Wildcard), agree && !alone:
+		if !agree {
+			s.warn("--initial-advertise-peer-urls does not lead to this node's entry in --initial-cluster, which is used " +
+				"instead. Correct one of them, because a node that has its data moves to the address that it advertises")
+		}
+		self.IPs = entry.IPs
+		self.MessagingPort = entry.MessagingPort
+	case agree, samePort && address.IsName(entry.IPs[0]) && !address.IsName(self.IPs[0]):
+		// The node may have moved, or the name may not lead to its new IP address yet. A node that lists only itself needs
+		// both too, because it takes itself for a copy unless one of them is in its log.
+		others := slices.DeleteFunc(self.IPs, func(host string) bool { return slices.Contains(entry.IPs, host) })
+		self.IPs = slices.Concat(entry.IPs, others)
 	}
 }
 

@@ -145,7 +145,9 @@ func (t *Table) addresses(s Origin) (all []string) {
 		return slices.Clone([][]string{t.known.File, t.known.Log}[s])
 	}
 	for _, c := range t.callers {
-		if c.Proven == (s == Proven) {
+		// An empty node may be admitted because it claims the recorded address, and must then be found there.
+		claimsRecorded := !c.Proven && slices.ContainsFunc(c.Announced, func(a string) bool { return slices.Contains(t.known.Log, a) })
+		if c.Proven == (s == Proven) && !claimsRecorded {
 			all = append(all, c.Announced...)
 		}
 	}

@@ -112,3 +112,9 @@ func TestARelocatedNodeUsesOnlyItsFile(t *testing.T) {
 	require.Equal(t, handshake.Accepted, r.CheckCaller(proxied))
 	require.Equal(t, handshake.NotInFile, r.CheckCaller(original))
 }
+
+func TestACallerThatClaimsTheRecordedAddressIsDialledNowhereElse(t *testing.T) {
+	r := table("file", "log")
+	r.callers[0].Announced = []string{"log", "claimed"}
+	require.Empty(t, r.Candidates(Claimed, later))
+}

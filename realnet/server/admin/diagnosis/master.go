@@ -39,6 +39,8 @@ func noMaster(c *Cluster) []Finding {
 	case outage == onlyForced, outage == onlyWitnesses:
 		f.Summary = "There is no master: only " + listOr(c.names(c.mayLead)) + " may become master"
 		f.Next = "follow the advice about " + list(c.names(c.mayLead))
+	case c.Local.Health.StoppedByCall:
+		f.Summary, f.Next = splitNext("There is no master: " + c.Local.Health.Waiting)
 	}
 	return []Finding{f}
 }
