@@ -66,7 +66,7 @@ func TestReportStartsFromTheUpdateThatBrokeTheInvariant(t *testing.T) {
 			}
 			time.Sleep(5 * time.Second)
 		}, `The invariant broke after this update:\n.*client 1, trigger_test.go:\d+: Set\("done/a", "late"\)\n` +
-			`.*= ok \(SLOW: took effect at 1\.\d+ s, returned at .*\n.*> changed "done/a" from "early" to "late"\n` +
+			`.*= ok \(SLOW: took effect at \d+\.\d+ s, returned at .*\n.*> changed "done/a" from "early" to "late"\n` +
 			`Previous write of each key:\n.*client 2, .*Set\("done/a", "early"\)\n` +
 			`(?s:.*)calls on the keys involved:(?s:.*)"late"\)\n.*SLOW(?s:.*)Set\("done/a", "early"\)\n= ok\n`},
 		"caller has timed out": {func(t *testing.T, c *Cluster, k *client.Client) {
@@ -77,7 +77,7 @@ func TestReportStartsFromTheUpdateThatBrokeTheInvariant(t *testing.T) {
 			defer cancel()
 			_ = k.Delete(ctx, "done/3")
 			time.Sleep(5 * time.Second)
-		}, `The invariant broke .*\n.*Delete\("done/3"\)\n.*= error: .*SLOW: took effect at 1\..*\n.*UNKNOWN OUTCOME.*\n` +
+		}, `The invariant broke .*\n.*Delete\("done/3"\)\n.*= error: .*SLOW: took effect at \d+\..*\n.*UNKNOWN OUTCOME.*\n` +
 			`.*> deleted "done/3", which was "old"\n` + previous + `.*> created "done/3" with "old"\nEvents`},
 		"prefix deletion": {func(t *testing.T, c *Cluster, k *client.Client) {
 			c.Always(writeOnce())

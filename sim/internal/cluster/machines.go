@@ -174,8 +174,8 @@ func (n *Node) hasPredecessorsDisk() bool {
 	return id != 0 && id != place.ListedID()
 }
 
-// machineFaults lists the faults that concern the machine of one member. Each has a function that injects it and reports whether it could, and
-// the names of its variants in schedules.
+// machineFaults lists the faults that concern the machine of one member. Each has a function that injects it
+// and reports whether it could, and the names of its variants in schedules.
 var machineFaults = []struct {
 	class    config.Fault
 	inject   func(n *Node, variant int, span int64) bool

@@ -54,8 +54,8 @@ func (w *World) beginAttempt(o *MemberChange, request core.MemberRequest) *Attem
 func (o *MemberChange) concerns(n *Node) bool { return o.Node.Name == n.Name() || o.Old == n.Name() }
 
 var opNames = map[core.MemberOp]string{ // used only for lookups, so map order does not matter
-	core.MemberOpAdd: "add", core.MemberOpAddLearner: "add learner", core.MemberOpPromote: "promote", core.MemberOpReplace: "replace", core.MemberOpRemove: "remove",
-	core.MemberOpReserve: "reserve", core.MemberOpMove: "move"}
+	core.MemberOpAdd: "add", core.MemberOpAddLearner: "add learner", core.MemberOpPromote: "promote",
+	core.MemberOpReplace: "replace", core.MemberOpRemove: "remove", core.MemberOpReserve: "reserve", core.MemberOpMove: "move"}
 
 func (o *MemberChange) String() string {
 	if o.Old != "" {

@@ -52,6 +52,7 @@ func (n *Node) mayStart() bool {
 	var dir startup.Directory
 	if !n.Ledger.Incarnation.IsZero() {
 		dir = startup.Directory{ClusterID: oracle.ClusterID, Name: n.Name(), HasFiles: true}
+		dir.Blank = n.Ledger.Genesis == nil && n.Ledger.InStore == 0
 	}
 	cfg := n.Config()
 	decision, err := w.decideStart(&cfg.Core, n.flags(), dir, n.isConnectedTo)
