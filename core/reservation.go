@@ -205,8 +205,9 @@ func (n *Node) move(member Member, address string) Outcome {
 // advertisedBy returns the address that a member advertises. That of a disk which replaces a voter's is recorded only
 // together with its vote, so the membership may not have it.
 func (n *Node) advertisedBy(member Member) string {
-	if seat := n.SeatOf(member.Name); n.hasApplicant(seat) {
-		return n.learner.peers[seat].applicant.Address
+	seat := n.SeatOf(member.Name)
+	if a := &n.learner.peers[seat].applicant; n.hasApplicant(seat) && a.disk == member.Admitted {
+		return a.Address
 	}
 	return cmp.Or(member.Former, member.Address)
 }
