@@ -88,11 +88,12 @@ func (n *Node) empty() {
 	g := w.Truth.Log
 	n.TakeDown("machine is emptied")
 	n.Off = true
-	// A cluster can recognize only a disk that has learned of its own admission.
-	recorded := g.RecordedBy(n.Ledger.Incarnation, n.Ledger.Hard.Commit)
-	if recorded && n.DiskHealthy() && !n.Diverged && g.VersionAt(g.RemovedFrom(n.Seat)-1) >= config.AdmissionVersion {
+	// A cluster can recognize only a disk whose own log lists it, up to the entry that removes it.
+	from := g.RemovedFrom(n.Seat)
+	recorded := from != 0 && g.RecordedAt(n.Ledger.Incarnation, min(n.Ledger.Hard.Commit, from-2))
+	if recorded && n.DiskHealthy() && !n.Diverged && g.VersionAt(from-1) >= config.AdmissionVersion {
 		removed := &RemovedDisk{image: n.TakeImage(), moves: n.Moves, listedID: g.ListedIDOfDisk(n.Ledger.Incarnation),
-			From: g.RemovedFrom(n.Seat), removals: g.Removals()}
+			From: from, removals: g.Removals()}
 		n.removedDisks = append(n.removedDisks, removed)
 	}
 	n.ReplaceDisk()
@@ -141,7 +142,8 @@ func (n *Node) followMove() {
 func (w *World) assistMachines() {
 	for _, n := range w.Nodes {
 		place := n.Place()
-		if place == nil || n.Excluded || w.Nemesis.PendingChange != nil {
+		pending := w.Nemesis.PendingChange
+		if place == nil || n.Excluded || pending != nil && pending.byCall {
 			continue
 		}
 		_, moves := config.MachineAt(place.Address)
@@ -150,7 +152,7 @@ func (w *World) assistMachines() {
 		case n.Off && place.Name == "", n.mustMoveTo(place):
 			n.startAtPlace()
 			w.Live.Restart()
-		case moves < n.Moves && !n.Off && needsAddress:
+		case moves < n.Moves && !n.Off && needsAddress && pending == nil:
 			w.ChangeMembers(n.NewMove(n.Moves))
 		}
 	}

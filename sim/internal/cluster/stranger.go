@@ -101,7 +101,7 @@ func (n *Node) startStranger(variant int, span int64) bool {
 	address := w.Opts.Address(n.Seat, n.Moves)
 	o := w.Nemesis.PendingChange
 	if w.Stranger != nil || g.Genesis.Version < config.AdmissionVersion || g.Address(n.Name()) != address ||
-		o != nil && o.concerns(n) || n.StandIn != nil {
+		o != nil && o.concerns(n) || n.StandIn != nil || kind.atMember && w.seemsReserved(address) {
 		return false
 	}
 	s := &Stranger{w: w, kind: kind, target: n, address: "10.9.9.9", disk: w.newDisk(), startedAt: w.Now,
@@ -130,6 +130,15 @@ func (n *Node) startStranger(variant int, span int64) bool {
 	s.later(lifetime, w.endStranger)
 	s.start()
 	return true
+}
+
+// seemsReserved reports whether a node's log still has a reservation for the address. As in etcd, a reservation is open
+// to any name and token.
+func (w *World) seemsReserved(address string) bool {
+	return slices.ContainsFunc(w.Nodes, func(n *Node) bool {
+		reservations := w.Truth.Log.InForce(n.Ledger.Hard.Commit).Members.Reservations
+		return !n.Off && slices.ContainsFunc(reservations, func(r core.Member) bool { return r.Address == address })
+	})
 }
 
 // endStranger ends the stranger, if there is one, and starts the member whose address it had.

@@ -61,11 +61,9 @@ func (g *ChosenLog) Removals() (count int) {
 // was added again.
 func (g *ChosenLog) RemovedFrom(seat core.Seat) core.Instance { return g.removedFrom[seat] }
 
-// RecordedBy reports whether the genesis or an entry through instance i lists the disk.
-func (g *ChosenLog) RecordedBy(disk core.Incarnation, i core.Instance) bool {
-	return slices.ContainsFunc(g.settings, func(s core.Setting) bool {
-		return s.Instance <= i && ListsDisk(g.orInitial(s.Members), disk)
-	})
+// RecordedAt reports whether the membership after instance i, which must be chosen, lists the disk.
+func (g *ChosenLog) RecordedAt(disk core.Incarnation, i core.Instance) bool {
+	return ListsDisk(g.orInitial(g.InForce(i).Members), disk)
 }
 
 // ListedIDOfDisk returns the listed ID of the last member for which the disk was recorded, or 0 if there is none.
