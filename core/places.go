@@ -133,14 +133,16 @@ func (n *Node) freshApplicant(seat Seat) *applicant {
 }
 
 // withReportedDisk returns m with the disk that has reported under its name. For a voter, that requires its own
-// disk to be silent. A disk that has lost its vote is not recorded, because only an operator may admit it again.
+// disk to be silent. A retired disk displaces no other, because only an operator may admit it again.
 func (n *Node) withReportedDisk(m Member) Member {
 	seat := n.SeatOf(m.Name)
 	a := n.freshApplicant(seat)
 	if a == nil || a.disk == m.Incarnation || !n.guardsPlaces() {
 		return m
 	}
-	if m.ID == 0 || n.lostFor(seat, n.cfg.LeasePeriod/2) && !slices.Contains(n.members.Retired, a.disk) {
+	vacant := m.ID == 0 && m.Admitted.IsZero()
+	replaceable := m.ID == 0 || n.lostFor(seat, n.cfg.LeasePeriod/2)
+	if vacant || replaceable && !slices.Contains(n.members.Retired, a.disk) {
 		m.Admitted = a.disk
 	}
 	return m

@@ -183,6 +183,19 @@ func TestPlaces_ThePromotionOfASuccessorDoesNotReadmitTheRemovedDisk(t *testing.
 	require.False(t, c.elect().node.members.records(old.name(), old.cfg.Incarnation))
 }
 
+func TestPlaces_ADelayedReportOfARemovedDiskDoesNotDisplaceItsSuccessor(t *testing.T) {
+	c := bootstrapped(t, "a b c")
+	old := c.followers()[0]
+	c.retire(old)
+	successor := c.replaceMember(old, false)
+	successor.down = true
+	m := c.elect()
+	c.step(m, Deliver{Envelope{From: m.node.SeatOf(successor.name()), To: m.cfg.Self, Cluster: m.node.Cluster(),
+		FromInc: old.cfg.Incarnation, ToInc: m.cfg.Incarnation, Msg: &Report{}}})
+	c.run(testLease)
+	require.Equal(t, successor.cfg.Incarnation, m.node.Membership().Find(successor.name()).Admitted)
+}
+
 func TestPlaces_ADiskThatHasSeenItsRemovalDoesNotTakeTheReservation(t *testing.T) {
 	c := bootstrapped(t, "a b c").withEtcdRules()
 	old := c.elect()
