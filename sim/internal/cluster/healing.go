@@ -103,6 +103,11 @@ func (w *World) assistMembers() {
 		}
 	}
 	for _, n := range w.Nodes {
+		// A request to add the node waits for ever if the new voter has its removed disk again.
+		o := w.Nemesis.PendingChange
+		if o != nil && o.Op == core.MemberOpAdd && o.concerns(n) && w.Voters().Has(n.Seat) && n.isRefusedAsRemoved() {
+			w.Nemesis.PendingChange = nil
+		}
 		if w.Nemesis.PendingChange == nil && n.MustRecover() && n.Retired() {
 			w.ChangeMembers(n.NewMemberChange(core.MemberOpPromote, nil))
 		}
@@ -122,8 +127,11 @@ func (n *Node) Retired() bool {
 	if n.StandIn != nil {
 		return false
 	}
-	refused := n.IsRunning() && n.hasPredecessorsDisk() && n.Replica.Status(n.ClockFn()).WasRemoved
-	return refused || n.W.Truth.Log.Newest().Seats.Has(n.Seat) && n.Vote() == core.VoteRetired
+	return n.isRefusedAsRemoved() || n.W.Truth.Log.Newest().Seats.Has(n.Seat) && n.Vote() == core.VoteRetired
+}
+
+func (n *Node) isRefusedAsRemoved() bool {
+	return n.IsRunning() && n.hasEarlierDisk() && n.Replica.Status(n.ClockFn()).WasRemoved
 }
 
 // StopAll requests a permanent shutdown of every node that was required to recover.

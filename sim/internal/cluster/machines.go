@@ -165,15 +165,14 @@ func (n *Node) hasRecordedDisk() bool {
 	return place != nil && !disk.IsZero() && (place.Incarnation == disk || place.Admitted == disk)
 }
 
-// hasPredecessorsDisk reports whether the node is a member, but has a disk of an earlier member with its name, and the
-// cluster has recorded another one. An unmounted disk can return in this way.
-func (n *Node) hasPredecessorsDisk() bool {
+// hasEarlierDisk reports whether the node is a member, but has a disk that the cluster recorded earlier, and the
+// cluster now records another one. An unmounted disk can return in this way.
+func (n *Node) hasEarlierDisk() bool {
 	place := n.Place()
 	if place == nil || place.Incarnation.IsZero() && place.Admitted.IsZero() {
 		return false
 	}
-	id := n.W.Truth.Log.ListedIDOfDisk(n.Ledger.Incarnation)
-	return id != 0 && id != place.ListedID()
+	return !n.hasRecordedDisk() && n.W.Truth.Log.ListedIDOfDisk(n.Ledger.Incarnation) != 0
 }
 
 // machineFaults lists the faults that concern the machine of one member. Each has a function that injects it

@@ -146,7 +146,10 @@ func focusedAdmission(o *Options, s *choice.Stream) {
 	o.onlyFaults(FaultAdd, FaultRemove, FaultPromote,
 		choice.Pick(s, FaultWipe, FaultWipe, FaultUnmounted, FaultLogLost, FaultRestart, FaultIsolate))
 	o.smallChangingCluster(s)
-	o.Leases = choice.Pick(s, 20, 20, 20, 50)
+	if s.Below(4) == 3 { // long enough for the membership to forget its first removal
+		o.Lease = core.MinLease
+		o.Leases = 100
+	}
 	o.EtcdFlags = s.Below(5) != 0
 	o.MemberCalls = o.EtcdFlags || s.Below(2) == 0
 	o.Rates[FaultRemovedDisk] = 300_000
