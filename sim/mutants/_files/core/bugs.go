@@ -87,7 +87,7 @@ var (
 	BugLateCallIgnored       = bug("late-call-ignored", "seed 290000000000005", "no-second-cluster", "a wiped member that has bootstrapped keeps serving when its cluster calls it")
 	BugAnyAddress            = bug("any-address", "seed 290000000000002", "admitted-only", "an empty disk with the name of a member is admitted at any address")
 	BugRemovedDiskByName     = bug("removed-disk-by-name", "seed 290000000000003", "admitted-only", "a removed disk passes for a replacement once its name is in use again")
-	BugRemovedTakesPlace     = bug("removed-takes-place", "seed 290000000000005", "admitted-only", "a removed disk takes the reservation of its successor")
+	BugRemovedTakesPlace     = bug("removed-takes-place", "seed 290000000000001", "admitted-only", "a removed disk takes the reservation of its successor")
 	BugRefusedExits          = bug("refused-exits", "seed 290000000000001", "true-removal", "a node exits as a removed member as soon as any peer refuses it")
 	BugUpdateUndone          = bug("update-undone", "seed 290000000000001", "update-is-kept", "a member that still advertises its former address undoes an operator's update")
 	BugCallInAnyBallot       = bug("call-in-any-ballot", "seed 280000000000487", "refusal-is-final", "a master executes a delayed copy of a call that an earlier master has refused")
