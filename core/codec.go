@@ -125,7 +125,7 @@ func appendPlaceTrailer(dst []byte, e *Envelope) []byte {
 	dst = appendUint64(dst, e.HeldID)
 	switch m := e.Msg.(type) {
 	case *Removal:
-		return le.AppendBool(dst, m.Unadmitted)
+		return le.AppendBool(dst, m.Misplaced)
 	case *MemberCall:
 		return le.AppendBool(appendBallot(dst, m.Ballot), m.Inherited)
 	case *MemberReply:
@@ -139,7 +139,7 @@ func (d *decoder) placeTrailer(e *Envelope) {
 	e.HeldID = d.U64()
 	switch m := e.Msg.(type) {
 	case *Removal:
-		m.Unadmitted = d.Bool()
+		m.Misplaced = d.Bool()
 	case *MemberCall:
 		m.Ballot = d.ballot()
 		m.Inherited = d.Bool()

@@ -60,9 +60,9 @@ func enveloped(msg Message) Envelope {
 }
 
 func TestEnvelope_TheFieldsOfVersion9RoundTrip(t *testing.T) {
-	member := Member{Admitted: Incarnation{4}, Former: "at c"}
+	member := Member{Joined: Incarnation{4}, Former: "at c"}
 	for _, msg := range []Message{
-		&Removal{Commit: 9, Unadmitted: true},
+		&Removal{Commit: 9, Misplaced: true},
 		&MemberCall{Request: MemberRequest{Node: member}, Ballot: Ballot{3, 2}, Inherited: true},
 		&MemberReply{Ballot: Ballot{3, 2}},
 	} {

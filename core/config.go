@@ -53,9 +53,9 @@ type Config struct {
 	ExplicitBootstrap bool
 	// ListenFirst is how long this node waits for calls before it bootstraps (see solitary.go).
 	ListenFirst time.Duration
-	// AdmitByAddress selects etcd's rules for joining. A disk that the membership does not record is then
+	// JoinByAddress selects etcd's rules for joining. A disk that the membership does not record is then
 	// admitted only at the address of a member, and a removed disk is never admitted again (see places.go).
-	AdmitByAddress bool
+	JoinByAddress bool
 	// LeasePeriod is the length of the lease that this node requests as master. It determines how
 	// soon a failed master is replaced. The nodes of a cluster may use different periods.
 	LeasePeriod time.Duration

@@ -137,7 +137,7 @@ func (n *Node) onForwardRequest(env *Envelope) {
 // Removed reports whether the master refuses the requests that this node forwards, because the node
 // was removed from the cluster or has not been admitted, or another disk has taken over its vote.
 func (n *Node) Removed() bool {
-	return n.WasRemoved() || n.Unadmitted() || n.replaced(n.cfg.Self, n.cfg.Incarnation)
+	return n.WasRemoved() || n.Misplaced() || n.replaced(n.cfg.Self, n.cfg.Incarnation)
 }
 
 // replaced reports whether another disk has taken over the vote of the given disk.

@@ -284,7 +284,7 @@ func (n *Node) onIdentity(env *Envelope, m *Identity) {
 // With etcd's rules, the voter must also advertise the configured address. Another new cluster may use the same names.
 func (n *Node) noteBlank(env *Envelope, voters uint64) {
 	from := env.From
-	if n.cfg.AdmitByAddress && !n.cfg.sameEndpoint(n.cfg.Seats[from].Address, env.Address) {
+	if n.cfg.JoinByAddress && !n.cfg.sameEndpoint(n.cfg.Seats[from].Address, env.Address) {
 		n.countRefusal(RefusedAddress)
 		return
 	}

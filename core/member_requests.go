@@ -43,7 +43,7 @@ const (
 	// MemberOpAddLearner adds a learner that is not promoted automatically.
 	MemberOpAddLearner
 	// MemberOpPromote makes a learner a voter. It can also return the vote to a node's original
-	// disk after a replacement disk has taken it over, and admit a removed disk again (see readmissibleDisk).
+	// disk after a replacement disk has taken it over, and admit a removed disk again (see returningDisk).
 	MemberOpPromote
 	// MemberOpReplace is like MemberOpAdd, but removes the voter named by MemberRequest.Old in the
 	// same change.
@@ -137,9 +137,9 @@ func (n *Node) advanceMemberRequest(o MemberRequest) Outcome {
 		return n.advanceListedRequest(o)
 	case o.Op == MemberOpRemove:
 		return n.remove(o)
-	case o.Op == MemberOpPromote && !n.readmissibleDisk(o.Node.Name).IsZero():
+	case o.Op == MemberOpPromote && !n.returningDisk(o.Node.Name).IsZero():
 		member := *n.members.Find(o.Node.Name)
-		member.Admitted = n.readmissibleDisk(member.Name)
+		member.Joined = n.returningDisk(member.Name)
 		return n.proposeRequested(n.members.withUpdated(member))
 	case n.members.Voter(o.Node.Name) != nil:
 		return n.addExistingVoter(o)

@@ -16,9 +16,9 @@ type Member struct {
 	// Incarnation identifies the disk that holds the member's vote. It is zero for a learner, and
 	// for a voter that was absent at bootstrap.
 	Incarnation Incarnation
-	// Admitted identifies the disk that acts as the member without a vote, or is zero. That is the disk of a learner,
+	// Joined identifies the disk that acts as the member without a vote, or is zero. That is the disk of a learner,
 	// or the one that is about to replace a voter's. See places.go.
-	Admitted   Incarnation
+	Joined     Incarnation
 	Datacentre string
 	Witness    bool
 	// Address is the member's network address, or "" if none has been recorded. This package does
@@ -280,7 +280,7 @@ const (
 	memberIsWitness = 1 << iota
 	memberWantsVote
 	memberHasEtcdID
-	memberHasAdmitted
+	memberHasJoined
 	memberHasFormer
 )
 
@@ -294,8 +294,8 @@ func (m Member) flags() (flags byte) {
 	if m.EtcdID != 0 {
 		flags |= memberHasEtcdID
 	}
-	if !m.Admitted.IsZero() {
-		flags |= memberHasAdmitted
+	if !m.Joined.IsZero() {
+		flags |= memberHasJoined
 	}
 	if m.Former != "" {
 		flags |= memberHasFormer
@@ -309,8 +309,8 @@ func appendMember(dst []byte, m Member) []byte {
 	if m.EtcdID != 0 {
 		dst = appendUint64(dst, m.EtcdID)
 	}
-	if !m.Admitted.IsZero() {
-		dst = append(dst, m.Admitted[:]...)
+	if !m.Joined.IsZero() {
+		dst = append(dst, m.Joined[:]...)
 	}
 	if m.Former != "" {
 		dst = le.AppendText(dst, m.Former)
@@ -357,8 +357,8 @@ func (d *decoder) member() Member {
 	if flags&memberHasEtcdID != 0 {
 		m.EtcdID = d.U64()
 	}
-	if flags&memberHasAdmitted != 0 {
-		m.Admitted = d.incarnation()
+	if flags&memberHasJoined != 0 {
+		m.Joined = d.incarnation()
 	}
 	if flags&memberHasFormer != 0 {
 		m.Former = d.Text()

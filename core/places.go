@@ -11,15 +11,15 @@ import (
 //
 //   - A disk that the membership records is the member, at any address.
 //   - A disk that was recorded for a member that has since been removed is refused (see fromRemovedDisk).
-//   - Any other disk replaces a lost one. With Config.AdmitByAddress, it must be at the member's address.
+//   - Any other disk replaces a lost one. With Config.JoinByAddress, it must be at the member's address.
 //
-// The master records such a disk as soon as it reports (see Member.Admitted). Every node applies the rules to
+// The master records such a disk as soon as it reports (see Member.Joined). Every node applies the rules to
 // every message, so a disk that an outdated node has let in gets no further.
 //
 // The rules protect against mistakes. A node that lies about its address or its past is kept out only by TLS.
 
-// placesSince is the protocol version that introduced Member.Admitted, Member.Former, Envelope.HeldID,
-// Removal.Unadmitted, the ballots of member calls, and listed IDs that differ between clusters.
+// placesSince is the protocol version that introduced Member.Joined, Member.Former, Envelope.HeldID,
+// Removal.Misplaced, the ballots of member calls, and listed IDs that differ between clusters.
 const placesSince = 9
 
 func (n *Node) guardsPlaces() bool {
@@ -36,10 +36,10 @@ type Place struct {
 	Anywhere  bool
 }
 
-// Places returns the members and the reservations. It returns nil unless Config.AdmitByAddress is set and this
+// Places returns the members and the reservations. It returns nil unless Config.JoinByAddress is set and this
 // node is a voter, because the membership of a node that is catching up may be arbitrarily old.
 func (n *Node) Places() (places []Place) {
-	if !n.cfg.AdmitByAddress || !n.Voter() {
+	if !n.cfg.JoinByAddress || !n.Voter() {
 		return nil
 	}
 	for _, m := range n.members.withReservations() {
@@ -66,7 +66,7 @@ func (n *Node) addressesOf(m Member) []string {
 // records reports whether m lists the given disk for the named member.
 func (m Membership) records(name string, disk Incarnation) bool {
 	has := func(v *Member) bool {
-		return v != nil && v.Name == name && (v.Incarnation == disk || v.Admitted == disk)
+		return v != nil && v.Name == name && (v.Incarnation == disk || v.Joined == disk)
 	}
 	return !disk.IsZero() && (has(m.Find(name)) || has(&m.Change.Added))
 }
@@ -97,7 +97,7 @@ func (n *Node) isUnrecorded(env *Envelope) bool {
 // again. Such a disk would otherwise pass for a replacement, receive all later updates, and take the vote of its
 // successor while that one restarts.
 //
-// A member that an operator has added by name has no disk yet. Without Config.AdmitByAddress it accepts any, so
+// A member that an operator has added by name has no disk yet. Without Config.JoinByAddress it accepts any, so
 // that a machine can be added again with its old files.
 func (n *Node) fromRemovedDisk(env *Envelope) bool {
 	if env.HeldID == 0 || env.Branch.Commit >= n.members.Instance || !n.isUnrecorded(env) {
@@ -107,15 +107,15 @@ func (n *Node) fromRemovedDisk(env *Envelope) bool {
 	if m == nil {
 		return true
 	}
-	vacant := m.Incarnation.IsZero() && m.Admitted.IsZero()
-	return env.HeldID != m.ListedID() && (n.cfg.AdmitByAddress || !vacant)
+	vacant := m.Incarnation.IsZero() && m.Joined.IsZero()
+	return env.HeldID != m.ListedID() && (n.cfg.JoinByAddress || !vacant)
 }
 
 // fromWrongAddress reports whether env comes from an unrecorded disk that is not at the address of a member with
 // its name. An empty node of another cluster could otherwise read all data and take a member's vote, if a single
 // address in its configuration led to this cluster.
 func (n *Node) fromWrongAddress(env *Envelope) bool {
-	if !n.cfg.AdmitByAddress || !n.isUnrecorded(env) {
+	if !n.cfg.JoinByAddress || !n.isUnrecorded(env) {
 		return false
 	}
 	m := n.members.Find(n.NameOf(env.From))
@@ -140,19 +140,19 @@ func (n *Node) withReportedDisk(m Member) Member {
 	if a == nil || a.disk == m.Incarnation || !n.guardsPlaces() {
 		return m
 	}
-	vacant := m.ID == 0 && m.Admitted.IsZero()
+	vacant := m.ID == 0 && m.Joined.IsZero()
 	replaceable := m.ID == 0 || n.lostFor(seat, n.cfg.LeasePeriod/2)
 	if vacant || replaceable && !slices.Contains(n.members.Retired, a.disk) {
-		m.Admitted = a.disk
+		m.Joined = a.disk
 	}
 	return m
 }
 
-// readmissibleDisk returns the removed disk that an operator's request to promote the named member admits again,
+// returningDisk returns the removed disk that an operator's request to promote the named member admits again,
 // or zero. That disk must be calling, and the member's own must be silent. A new master cannot know that yet, and
 // the promotion of the member's own disk is itself followed by an election.
-func (n *Node) readmissibleDisk(name string) Incarnation {
-	if n.cfg.AdmitByAddress || n.members.Find(name) == nil {
+func (n *Node) returningDisk(name string) Incarnation {
+	if n.cfg.JoinByAddress || n.members.Find(name) == nil {
 		return Incarnation{}
 	}
 	seat := n.SeatOf(name)
@@ -174,13 +174,13 @@ func (m Membership) withUpdated(member Member) Membership {
 	} else {
 		m.Learners = withMember(m.Learners, member)
 	}
-	return m.withRetired(member.Admitted, false)
+	return m.withRetired(member.Joined, false)
 }
 
 // withRemoval returns a copy of m that records the removal of the named member, which m may still list.
 func (n *Node) withRemoval(m Membership, name string) Membership {
 	if member := m.Find(name); member != nil && n.guardsPlaces() {
-		m = m.withRetired(member.Admitted, true).withRetired(member.Incarnation, true)
+		m = m.withRetired(member.Joined, true).withRetired(member.Incarnation, true)
 	}
 	return m.withRetired(removedName(name), true)
 }

@@ -12,7 +12,7 @@ import (
 // withEtcdRules makes all hosts admit disks by their address.
 func (c *cluster) withEtcdRules() *cluster {
 	for _, h := range c.hosts {
-		h.cfg.AdmitByAddress = true
+		h.cfg.JoinByAddress = true
 		c.start(h)
 	}
 	c.update()
@@ -45,19 +45,19 @@ func (c *cluster) addressOf(name string) string {
 	return c.elect().node.Membership().Find(name).Address
 }
 
-func TestPlaces_AnEmptyDiskIsAdmittedOnlyAtTheAddressOfItsMember(t *testing.T) {
+func TestPlaces_AnEmptyDiskJoinsOnlyAtTheAddressOfItsMember(t *testing.T) {
 	c := bootstrapped(t, "a b c").withEtcdRules()
 	h := c.followers()[0]
 	c.newDisk(h)
 	c.restartAt(h, "elsewhere")
 	c.run(8 * testLease)
 	require.Nil(t, h.node.Genesis())
-	require.True(t, h.node.Unadmitted())
+	require.True(t, h.node.Misplaced())
 	require.False(t, h.node.WasRemoved())
 
 	c.restartAt(h, "at "+h.name())
 	c.votesAs(h, 4)
-	require.False(t, h.node.Unadmitted())
+	require.False(t, h.node.Misplaced())
 }
 
 func TestPlaces_AConfiguredNodeThatIsNoMemberGetsNothing(t *testing.T) {
@@ -70,7 +70,7 @@ func TestPlaces_AConfiguredNodeThatIsNoMemberGetsNothing(t *testing.T) {
 	require.Nil(t, d.node.Genesis())
 }
 
-func TestPlaces_ADiskThatAnOutdatedPeerHasAdmittedGetsNoFurther(t *testing.T) {
+func TestPlaces_ADiskThatAnOutdatedPeerHasLetInGetsNoFurther(t *testing.T) {
 	c := bootstrapped(t, "a b c d e").withEtcdRules()
 	master := c.elect()
 	outdated := c.followers()[0]
@@ -83,13 +83,13 @@ func TestPlaces_ADiskThatAnOutdatedPeerHasAdmittedGetsNoFurther(t *testing.T) {
 	c.connectAll()
 	c.run(8 * testLease)
 	require.Less(t, lost.node.Commit(), master.node.Membership().Instance)
-	require.True(t, lost.node.Unadmitted())
+	require.True(t, lost.node.Misplaced())
 }
 
 func TestPlaces_ABootstrapCountsOnlyTheVoterAtTheConfiguredAddress(t *testing.T) {
 	c := newClusterOf(t, RuleMajority, nil)
 	a := c.boot("a", "a b")
-	a.cfg.AdmitByAddress = true
+	a.cfg.JoinByAddress = true
 	c.start(a)
 	b := c.restartAt(c.boot("b", "a b"), "elsewhere")
 	c.run(3 * testLease)
@@ -166,7 +166,7 @@ func TestPlaces_ARemovedDiskNeverReturnsByItself(t *testing.T) {
 	}
 }
 
-func TestPlaces_ThePromotionOfASuccessorDoesNotReadmitTheRemovedDisk(t *testing.T) {
+func TestPlaces_ThePromotionOfASuccessorDoesNotBringBackTheRemovedDisk(t *testing.T) {
 	c := bootstrapped(t, "a b c")
 	old := c.followers()[0]
 	restart := c.retire(old)
@@ -193,7 +193,7 @@ func TestPlaces_ADelayedReportOfARemovedDiskDoesNotDisplaceItsSuccessor(t *testi
 	c.step(m, Deliver{Envelope{From: m.node.SeatOf(successor.name()), To: m.cfg.Self, Cluster: m.node.Cluster(),
 		FromInc: old.cfg.Incarnation, ToInc: m.cfg.Incarnation, Msg: &Report{}}})
 	c.run(testLease)
-	require.Equal(t, successor.cfg.Incarnation, m.node.Membership().Find(successor.name()).Admitted)
+	require.Equal(t, successor.cfg.Incarnation, m.node.Membership().Find(successor.name()).Joined)
 }
 
 func TestPlaces_ADiskThatHasSeenItsRemovalDoesNotTakeTheReservation(t *testing.T) {
@@ -264,7 +264,7 @@ func TestMove_IsNotUndoneByThePromotionOfAReplacementDisk(t *testing.T) {
 	c.callSucceeds(c.elect(), moveRequest(id, "second"))
 	c.wipe(slices.Index(c.hosts, h))
 	c.restartAt(h, "second")
-	c.until("the admission", testLease, func() bool { return c.master().node.members.records(h.name(), h.cfg.Incarnation) })
+	c.until("the record of the disk", testLease, func() bool { return c.master().node.members.records(h.name(), h.cfg.Incarnation) })
 	c.callSucceeds(c.elect(), moveRequest(id, "third"))
 	require.False(t, h.node.Voter())
 	c.votesAs(h, 4)

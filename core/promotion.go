@@ -423,7 +423,7 @@ func (n *Node) withPromoted(name string) Membership {
 	in := n.cfg.withAdvertised(*m.Find(name), a.Address)
 	in.ID = m.LastID
 	in.Incarnation = a.disk
-	in.Admitted = Incarnation{}
+	in.Joined = Incarnation{}
 	in.WantsVote = false
 	m.Change = Change{Removed: m.Replaces, Added: in}
 	if m.Replaces != "" && name == m.Joining {

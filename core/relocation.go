@@ -23,7 +23,7 @@ func (n *Node) Relocated() bool {
 		case m == nil || m.Address == "":
 		case m.Address == s.Address, n.cfg.sameEndpoint(m.Former, s.Address):
 			return false
-		case n.cfg.AdmitByAddress && n.cfg.sameEndpoint(m.Address, s.Address): // the flags lack the other ports of peers
+		case n.cfg.JoinByAddress && n.cfg.sameEndpoint(m.Address, s.Address): // the flags lack the other ports of peers
 			return false
 		case s.Address != "" || Seat(seat) == n.cfg.Self:
 			differs = true

@@ -18,8 +18,8 @@ import (
 // node receives no entries, so it may have no other way to find out.
 type Removal struct {
 	Commit Instance
-	// Unadmitted is set if the recipient was not removed, but is not at the address of a member with its name.
-	Unadmitted bool
+	// Misplaced is set if the recipient was not removed, but is not at the address of a member with its name.
+	Misplaced bool
 }
 
 // Kind implements Message.
@@ -28,7 +28,7 @@ func (*Removal) Kind() MessageKind { return KindRemoval }
 // RefusedRemoved is the key in the result of Node.Refused that counts messages from removed nodes.
 const RefusedRemoved = "sender was removed"
 
-// RefusedAddress is like RefusedRemoved for the disks that Config.AdmitByAddress keeps out.
+// RefusedAddress is like RefusedRemoved for the disks that Config.JoinByAddress keeps out.
 const RefusedAddress = "sender is not at the address of a member"
 
 // WasRemoved reports whether an operator has removed the named node and has not added it again. A
@@ -125,13 +125,13 @@ func (n *Node) refuseOutsider(env *Envelope) {
 
 // sendRemoval sends a Removal to the sender of env, at most once per lease period. A MemberCall always gets one,
 // because a client may be waiting for the removal of the sender.
-func (n *Node) sendRemoval(env *Envelope, unadmitted bool) {
+func (n *Node) sendRemoval(env *Envelope, misplaced bool) {
 	p := &n.learner.peers[env.From]
 	if n.now < p.removalDueAt && env.Msg.Kind() != KindMemberCall {
 		return
 	}
 	p.removalDueAt = n.now.Add(n.cfg.LeasePeriod)
-	n.sendToDisk(env.From, env.FromInc, &Removal{Commit: n.learner.commit, Unadmitted: unadmitted})
+	n.sendToDisk(env.From, env.FromInc, &Removal{Commit: n.learner.commit, Misplaced: misplaced})
 	if n.hasAncestors() && !env.Cluster.IsZero() && env.Cluster != n.Cluster() {
 		n.sendGenesis(env) // the sender may have been recovered too, and must then stop (see meetSibling)
 	}
@@ -156,10 +156,10 @@ func (n *Node) RefusedNodes() (names []string) {
 
 // removalNotice records a Removal from a peer whose commit index was higher than this node's.
 type removalNotice struct {
-	received   bool
-	unadmitted bool     // see Removal
-	commit     Instance // this node's commit index at the time
-	since      Time     // arrival of the first such notice at that commit index
+	received  bool
+	misplaced bool     // see Removal
+	commit    Instance // this node's commit index at the time
+	since     Time     // arrival of the first such notice at that commit index
 }
 
 // onRemoval records that a peer has refused this node. The notice affects only status reports and
@@ -174,7 +174,7 @@ func (n *Node) onRemoval(env *Envelope, m *Removal) {
 	ownCluster := n.identity.genesis == nil || env.Cluster == n.identity.genesis.Cluster
 	// A peer that refuses only the address may not know of the removal yet.
 	if ownCluster && m.Commit > n.learner.commit && !n.NotifiedOfRemoval() {
-		n.members.removal = removalNotice{received: true, unadmitted: m.Unadmitted, commit: n.learner.commit, since: n.now}
+		n.members.removal = removalNotice{received: true, misplaced: m.Misplaced, commit: n.learner.commit, since: n.now}
 	}
 }
 
@@ -186,10 +186,10 @@ func (n *Node) WasRemoved() bool {
 
 // NotifiedOfRemoval is like WasRemoved, but ignores this node's own log. That log also shows a removal while a node
 // that was added again replays it, and before the remaining voters know that the removal is chosen.
-func (n *Node) NotifiedOfRemoval() bool { return n.hasNotice() && !n.members.removal.unadmitted }
+func (n *Node) NotifiedOfRemoval() bool { return n.hasNotice() && !n.members.removal.misplaced }
 
-// Unadmitted reports whether a peer refuses this node because of its address, and it has received no data since.
-func (n *Node) Unadmitted() bool { return n.hasNotice() && n.members.removal.unadmitted }
+// Misplaced reports whether a peer refuses this node because of its address, and it has received no data since.
+func (n *Node) Misplaced() bool { return n.hasNotice() && n.members.removal.misplaced }
 
 func (n *Node) hasNotice() bool {
 	notice := n.members.removal

@@ -206,7 +206,7 @@ func (n *Node) move(member Member, address string) Outcome {
 // together with its vote, so the membership may not have it.
 func (n *Node) advertisedBy(member Member) string {
 	seat := n.SeatOf(member.Name)
-	if a := &n.learner.peers[seat].applicant; n.hasApplicant(seat) && a.disk == member.Admitted {
+	if a := &n.learner.peers[seat].applicant; n.hasApplicant(seat) && a.disk == member.Joined {
 		return a.Address
 	}
 	return cmp.Or(member.Former, member.Address)
@@ -230,7 +230,7 @@ func (n *Node) noteArrival(env *Envelope) {
 	m := n.members.withoutReservation(learner.Label())
 	learner.Name = name
 	if n.guardsPlaces() {
-		learner.Admitted = env.FromInc
+		learner.Joined = env.FromInc
 	}
 	m.Learners = withMember(m.Learners, learner)
 	n.proposeRequested(m)

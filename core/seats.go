@@ -30,7 +30,7 @@ func (n *Node) Peers() []Peer {
 	for seat, s := range n.cfg.Seats {
 		peers[seat].Name = s.Name
 		if m := n.members.Find(s.Name); m != nil {
-			peers[seat] = Peer{Name: m.Name, Address: m.Address, Incarnation: cmp.Or(m.Incarnation, m.Admitted), Member: true}
+			peers[seat] = Peer{Name: m.Name, Address: m.Address, Incarnation: cmp.Or(m.Incarnation, m.Joined), Member: true}
 		}
 		calledFrom := n.learner.peers[seat].calledFrom
 		peers[seat].Address = cmp.Or(peers[seat].Address, calledFrom)

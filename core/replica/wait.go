@@ -44,7 +44,7 @@ const (
 	WaitObsoleteUnreached WaitReason = "obsolete, recovered cluster not reached"
 	WaitObsoleteUnmerged  WaitReason = "obsolete, holds further updates" // Detail is the text of the Incident
 	WaitRemoved           WaitReason = "removed"
-	WaitUnadmitted        WaitReason = "not at the address of a member"
+	WaitMisplaced         WaitReason = "not at the address of a member"
 	WaitStoppedByCall     WaitReason = "stopped by the call of another cluster"
 	WaitRelocated         WaitReason = "relocated"
 	WaitOtherIncarnation  WaitReason = "peer of another incarnation"
@@ -102,8 +102,8 @@ func (r *Replica) waitingFor(now core.Time) Wait {
 		return Wait{Reason: WaitCalled, Names: []string{caller}}
 	case n.WasRemoved():
 		return Wait{Reason: WaitRemoved}
-	case n.Unadmitted():
-		return Wait{Reason: WaitUnadmitted}
+	case n.Misplaced():
+		return Wait{Reason: WaitMisplaced}
 	case needed > 0:
 		return Wait{Reason: WaitVoters, Names: absent, Count: needed}
 	case n.Relocated() && n.Master() == core.NoSeat:

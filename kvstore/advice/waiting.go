@@ -80,7 +80,7 @@ var waitTexts = map[replica.WaitReason]string{
 	replica.WaitRemoved: "this node was removed from the cluster and receives no data. Next: shut it down once the " +
 		"change is complete, or run arakoon member add {node}. If another machine has taken its name and has " +
 		"failed, run arakoon member promote {node}",
-	replica.WaitUnadmitted: "the cluster refuses this node, because it lists no member {node} at this node's peer URL. " +
+	replica.WaitMisplaced: "the cluster refuses this node, because it lists no member {node} at this node's peer URL. " +
 		"Next: check that the peers belong to the right cluster, and compare the URL with etcdctl member list. If the " +
 		"member has moved, record its new URL with etcdctl member update. If the URLs differ only in their spelling, " +
 		"restart the node",

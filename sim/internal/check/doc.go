@@ -44,7 +44,7 @@
 //	disaster.go                     a majority that is rolled back or lost
 //	branches.go                     the votes of nodes on conflicting branches
 //	hostile.go                      forged messages from removed members
-//	admission.go                    wrong machines, and nodes that exit as removed
+//	joining.go                      wrong machines, and nodes that exit as removed
 //	requests.go                     the effects of membership requests
 //	logtime.go                      the time in proposals
 //	archive.go                      continuous backup

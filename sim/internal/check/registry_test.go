@@ -26,7 +26,7 @@ var cases = map[string][]oracle.Case{ // the cases are independent
 	"chosen-before-applied": {{Flaw: "a state beyond the commit index", Run: func(flawed bool) *oracle.Violation {
 		return checkAppliedIndex(0, 7, oracle.Pick(flawed, core.Instance(6), 7))
 	}}},
-	"admitted-only":     admissionCases,
+	"admitted-only":     joiningCases,
 	"no-second-cluster": secondClusterCases,
 	"true-removal":      trueRemovalCases,
 	"refusal-is-final":  finalRefusalCases,
@@ -44,7 +44,7 @@ var cases = map[string][]oracle.Case{ // the cases are independent
 	"linearizable":      historyCases,
 	"connection-order":  orderCases,
 	"checkers-agree":    checkersAgreeCases,
-	"liveness":          slices.Concat(livenessCases, transferCases, admissionLivenessCases),
+	"liveness":          slices.Concat(livenessCases, transferCases, joiningLivenessCases),
 	"response-in-time":  refusalCases,
 	"exactly-once":      submissionCases,
 	"deterministic":     determinismCases,

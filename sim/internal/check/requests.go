@@ -42,7 +42,7 @@ func (c *Checker) checkMemberships() {
 		if w.Tracing() && (w.Opts.MemberCalls || w.Opts.Rates[config.FaultRemovedDisk] > 0) {
 			w.TraceCluster(trace.World, -1, "instance %d lists %s", step.Next.Instance, oracle.DescribePlaces(step.Next))
 		}
-		if g.VersionAt(step.Old.Instance) >= config.AdmissionVersion {
+		if g.VersionAt(step.Old.Instance) >= config.PlacesVersion {
 			w.Report(checkRefusals(&step, w.Nemesis.Attempts))
 		}
 		for _, n := range c.nodes {

@@ -91,7 +91,7 @@ func (n *Node) empty() {
 	// A cluster can recognize only a disk whose own log lists it, up to the entry that removes it.
 	from := g.RemovedFrom(n.Seat)
 	recorded := from != 0 && g.RecordedAt(n.Ledger.Incarnation, min(n.Ledger.Hard.Commit, from-2))
-	if recorded && n.DiskHealthy() && !n.Diverged && g.VersionAt(from-1) >= config.AdmissionVersion {
+	if recorded && n.DiskHealthy() && !n.Diverged && g.VersionAt(from-1) >= config.PlacesVersion {
 		removed := &RemovedDisk{image: n.TakeImage(), moves: n.Moves, listedID: g.ListedIDOfDisk(n.Ledger.Incarnation),
 			From: from, removals: g.Removals()}
 		n.removedDisks = append(n.removedDisks, removed)
@@ -162,14 +162,14 @@ func (w *World) assistMachines() {
 func (n *Node) hasRecordedDisk() bool {
 	place := n.Place()
 	disk := n.Ledger.Incarnation
-	return place != nil && !disk.IsZero() && (place.Incarnation == disk || place.Admitted == disk)
+	return place != nil && !disk.IsZero() && (place.Incarnation == disk || place.Joined == disk)
 }
 
 // hasEarlierDisk reports whether the node is a member, but has a disk that the cluster recorded earlier, and the
 // cluster now records another one. An unmounted disk can return in this way.
 func (n *Node) hasEarlierDisk() bool {
 	place := n.Place()
-	if place == nil || place.Incarnation.IsZero() && place.Admitted.IsZero() {
+	if place == nil || place.Incarnation.IsZero() && place.Joined.IsZero() {
 		return false
 	}
 	return !n.hasRecordedDisk() && n.W.Truth.Log.ListedIDOfDisk(n.Ledger.Incarnation) != 0

@@ -136,13 +136,13 @@ func (w *World) applyDecision(c *core.Config, d startup.Decision) {
 	c.ClusterID = d.ClusterID
 	c.ExplicitBootstrap = d.ExplicitBootstrap
 	c.ListenFirst = d.ListenFirst
-	c.AdmitByAddress = w.Opts.EtcdFlags
+	c.JoinByAddress = w.Opts.EtcdFlags
 }
 
 // callTo returns what the node's handshake tells the process with the given name, address and disk. dials is false unless
 // the node has a member with that name and address.
 func (n *Node) callTo(name, address string, disk core.Incarnation) (call core.Called, dials bool) {
-	if !n.responds() || n.Name() == name || n.ClusterVersion < config.AdmissionVersion {
+	if !n.responds() || n.Name() == name || n.ClusterVersion < config.PlacesVersion {
 		return call, false
 	}
 	peer := n.Replica.Peers()[config.SeatOf(name)]

@@ -100,7 +100,7 @@ func (n *Node) startStranger(variant int, span int64) bool {
 	kind := strangerKinds[variant]
 	address := w.Opts.Address(n.Seat, n.Moves)
 	o := w.Nemesis.PendingChange
-	if w.Stranger != nil || g.Genesis.Version < config.AdmissionVersion || g.Address(n.Name()) != address ||
+	if w.Stranger != nil || g.Genesis.Version < config.PlacesVersion || g.Address(n.Name()) != address ||
 		o != nil && o.concerns(n) || n.StandIn != nil || kind.atMember && w.seemsReserved(address) {
 		return false
 	}

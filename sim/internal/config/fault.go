@@ -344,16 +344,16 @@ var classes = [faultEnd]FaultClass{
 		Purpose:     "the archive must become restorable again by itself", PPM: []int{0, 0, 100_000}},
 	FaultMove: {Name: "move", Family: familyOperator,
 		Description: "an operator gives a member another address, with or without a request to the cluster",
-		Purpose:     "a member advertises an address that differs from the recorded one", PPM: []int{0}}, // see swarmAdmission
+		Purpose:     "a member advertises an address that differs from the recorded one", PPM: []int{0}}, // see swarmJoining
 	FaultRemovedDisk: {Name: "removed-disk", Family: familyMistake,
 		Description: "the disk of a removed member runs for a while in place of the machine that now has its name",
-		Purpose:     "a cluster recognizes a member only by its name", PPM: []int{0}}, // see swarmAdmission
+		Purpose:     "a cluster recognizes a member only by its name", PPM: []int{0}}, // see swarmJoining
 	FaultStranger: {Name: "stranger", Family: familyMistake,
 		Description: "a process that does not belong to the cluster uses the name or the address of a member",
-		Purpose:     "a wrong machine joins the cluster, or founds a second one", PPM: []int{0}}, // see swarmAdmission
+		Purpose:     "a wrong machine joins the cluster, or founds a second one", PPM: []int{0}}, // see swarmJoining
 	FaultRefusal: {Name: "refusal", Family: familyPartition,
 		Description: "a member is isolated until a membership call that needs it has been refused",
-		Purpose:     "a delayed copy of the call arrives when the master would accept it", PPM: []int{0}}, // see swarmAdmission
+		Purpose:     "a delayed copy of the call arrives when the master would accept it", PPM: []int{0}}, // see swarmJoining
 	FaultCancel: {Name: "cancel", Family: familyOperator, Description: "a client cancels an update that its node forwards",
 		Purpose: "an update is cancelled between two masters", PPM: []int{0, 0, 300_000}},
 	FaultCoalesce: {Name: "pairs", Family: familyMessage, Description: "a frame is delayed so that it arrives together with the next frame",

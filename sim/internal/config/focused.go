@@ -322,7 +322,7 @@ var FocusedPresets = []preset{
 	}},
 	{"bare sizes", focusedSizeLimit},
 	{"bare calls", focusedMemberCalls},
-	{"bare admission", focusedAdmission},
+	{"bare joining", focusedJoining},
 }
 
 // minimize configures a short, small run with only the given faults. Unlike simplify, it also

@@ -36,9 +36,9 @@ func (o *Options) fitsMemberCalls() bool {
 	return o.Rule != core.RuleLocality.String() && o.Witnesses == 0
 }
 
-// swarmAdmission lets the operator use etcd's API and start wrong machines in half of the runs with membership changes.
+// swarmJoining lets the operator use etcd's API and start wrong machines in half of the runs with membership changes.
 // The caller must then turn off the options whose requirements are not met.
-func (o *Options) swarmAdmission(s *choice.Stream) {
+func (o *Options) swarmJoining(s *choice.Stream) {
 	if o.Faults&memberChanges == 0 || s.Below(2) == 0 {
 		return
 	}
@@ -141,8 +141,8 @@ func focusedMemberCalls(o *Options, s *choice.Stream) {
 	o.Replay = choice.Pick(s, 0, 100_000, 300_000)
 }
 
-// focusedAdmission configures a small run in which members are replaced and moved, and wrong machines start.
-func focusedAdmission(o *Options, s *choice.Stream) {
+// focusedJoining configures a small run in which members are replaced and moved, and wrong machines start.
+func focusedJoining(o *Options, s *choice.Stream) {
 	o.onlyFaults(FaultAdd, FaultRemove, FaultPromote,
 		choice.Pick(s, FaultWipe, FaultWipe, FaultUnmounted, FaultLogLost, FaultRestart, FaultIsolate))
 	o.smallChangingCluster(s)
@@ -164,7 +164,7 @@ func focusedAdmission(o *Options, s *choice.Stream) {
 	o.OldVersion = choice.Pick(s, 0, 0, 0, 300_000)
 }
 
-// smallChangingCluster draws the settings that focusedMemberCalls and focusedAdmission share.
+// smallChangingCluster draws the settings that focusedMemberCalls and focusedJoining share.
 func (o *Options) smallChangingCluster(s *choice.Stream) {
 	o.Fault = choice.Million
 	o.Lease = 200 * time.Millisecond
@@ -198,5 +198,5 @@ func (o *Options) focusedCluster(s *choice.Stream) {
 	o.AddSpares(spares)
 }
 
-// AdmissionVersion is the protocol version from which a cluster records the disks and addresses that it has admitted.
-const AdmissionVersion = 9
+// PlacesVersion is the protocol version from which a cluster records the disks and addresses that it has admitted.
+const PlacesVersion = 9

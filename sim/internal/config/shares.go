@@ -10,13 +10,13 @@ import (
 // several times as much as the others, and find their injected bugs in a large part of their runs.
 // "arakoon-sim fuzz -v" prints the share of the CPU time that each preset takes.
 var seedsPerRun = map[string]uint64{
-	"bare reads":     2,
-	"bare sites":     2,
-	"bare owners":    4,
-	"bare space":     4,
-	"bare roles":     4,
-	"bare sizes":     2,
-	"bare admission": 2,
+	"bare reads":   2,
+	"bare sites":   2,
+	"bare owners":  4,
+	"bare space":   4,
+	"bare roles":   4,
+	"bare sizes":   2,
+	"bare joining": 2,
 }
 
 // RunsOf returns the runs that a sweep performs for a seed: the seed itself, and the focused runs whose

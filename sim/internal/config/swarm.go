@@ -86,7 +86,7 @@ func Swarm(seed uint64) Options {
 		o.Alpha = choice.Pick(choice.NamedStream(seed, "options/alpha"), 0, 0, 0, 0, 1, 3)
 		o.swarmClocks(choice.NamedStream(seed, "options/clocks"))
 		o.swarmDependentFaults(seed)
-		o.swarmAdmission(choice.NamedStream(seed, "options/admission"))
+		o.swarmJoining(choice.NamedStream(seed, "options/admission"))
 	}
 	o.swarmMixture(seed)
 	o.dropDependent()

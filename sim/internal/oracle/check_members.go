@@ -36,7 +36,7 @@ func (g *ChosenLog) applyMembership(j core.Instance, m *core.Membership) *Violat
 func sameVoter(a, b core.Member) bool {
 	a.Address = b.Address
 	a.Former = b.Former
-	a.Admitted = b.Admitted
+	a.Joined = b.Joined
 	return a == b
 }
 

@@ -94,7 +94,7 @@ func describeForwarding(msg core.Message) string {
 	case *core.Loss:
 		return fmt.Sprintf("Loss i=%d b=%v", m.Instance, m.Ballot)
 	case *core.Removal:
-		return fmt.Sprintf("Removal commit=%d unadmitted=%v", m.Commit, m.Unadmitted)
+		return fmt.Sprintf("Removal commit=%d misplaced=%v", m.Commit, m.Misplaced)
 	case *core.QueryReply:
 		return fmt.Sprintf("QueryReply origin=%x items=%d", m.Origin, len(m.Items))
 	case *core.SpaceReport, *core.DiscardRequest, *core.IntactQuery, *core.IntactReply, *core.DiscardPermit, *core.LogHold, *core.LogRead:

@@ -17,6 +17,7 @@
 //	extents.go                                locations of batches in log segments
 //	chosen.go                                 vote counting and chosen values
 //	members.go, setting.go                    voters and waivers at each instance
+//	memberships.go                            the history of the members, their disks and their addresses
 //	branch.go                                 a second branch after a rollback of a majority
 //	recovered.go                              the branch of a recovered cluster
 //

@@ -89,7 +89,7 @@ func ListsDisk(m core.Membership, disk core.Incarnation) bool { return memberWit
 
 func memberWithDisk(m core.Membership, disk core.Incarnation) *core.Member {
 	for _, member := range slices.Concat(m.Voters, m.Learners, []core.Member{m.Change.Added}) {
-		if !disk.IsZero() && (member.Incarnation == disk || member.Admitted == disk) {
+		if !disk.IsZero() && (member.Incarnation == disk || member.Joined == disk) {
 			return &member
 		}
 	}
@@ -107,8 +107,8 @@ func DescribePlaces(m core.Membership) string {
 		if !p.Incarnation.IsZero() {
 			text += " voting with " + p.Incarnation.String()
 		}
-		if !p.Admitted.IsZero() {
-			text += " admitted with " + p.Admitted.String()
+		if !p.Joined.IsZero() {
+			text += " admitted with " + p.Joined.String()
 		}
 		places = append(places, text)
 	}

@@ -80,7 +80,7 @@ var (
 	BugRemovedMisleads     = bug("removed-misleads", "seed 240000000000001", "removed-is-ignored", "a node without a vote believes a removed member although it follows a master")
 	BugFoundsAnew          = bug("founds-anew", "test TestFirstBoot_IsRefusedIfTheStoreOrTheFileNamesACluster", "", "a node with an empty log bootstraps a new cluster although its configuration or store refers to an existing one")
 
-	// The decision at startup, the admission of disks, and the membership calls of etcd's API.
+	// The decision at startup, the joining of disks, and the membership calls of etcd's API.
 	BugTokenIgnored          = bug("token-ignored", "seed 290000000000006", "admitted-only", "an empty node replaces an explicit token with that of the cluster which responds")
 	BugFoundsAtOnce          = bug("founds-at-once", "seed 290000000000002", "no-second-cluster", "an empty node that lists only itself bootstraps without listening for its cluster")
 	BugReservationUnknown    = bug("reservation-unknown", "seed 290000000000001", "liveness", "an empty node refuses to start although the cluster has a reservation for its address")

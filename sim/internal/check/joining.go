@@ -37,7 +37,7 @@ func (n *node) wrongDisks() (disks []wrongDisk) {
 func (n *node) isAtUnknownAddress() bool {
 	w := n.W
 	g := w.Truth.Log
-	if !w.Opts.EtcdFlags || n.Ledger.Votes() || g.Genesis == nil || g.Genesis.Version < config.AdmissionVersion {
+	if !w.Opts.EtcdFlags || n.Ledger.Votes() || g.Genesis == nil || g.Genesis.Version < config.PlacesVersion {
 		return false
 	}
 	return !slices.ContainsFunc(n.DiskAddresses, func(address string) bool {

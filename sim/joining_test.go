@@ -10,10 +10,10 @@ import (
 )
 
 // The focused runs pass, and reach the situations for which they exist.
-func TestAdmission_OnlyTheRightMachinesJoin(t *testing.T) {
+func TestJoining_OnlyTheRightMachinesJoin(t *testing.T) {
 	t.Parallel()
 	const firstRun = 290000000000001
-	require.Equal(t, "bare admission", config.PresetOf(firstRun))
+	require.Equal(t, "bare joining", config.PresetOf(firstRun))
 	var marks cluster.MarkCounts
 	for seed := range seeds(4, 100) {
 		r := Run(config.SameFocus(firstRun, seed))

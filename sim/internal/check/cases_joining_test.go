@@ -7,7 +7,7 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/stage"
 )
 
-// This file has the cases for the checks in admission.go and requests.go.
+// This file has the cases for the checks in joining.go and requests.go.
 
 var (
 	realCluster  = core.Incarnation{9}
@@ -35,7 +35,7 @@ func stepTo(change func(*core.Membership)) *oracle.MembershipStep {
 	return step
 }
 
-var admissionCases = []oracle.Case{
+var joiningCases = []oracle.Case{
 	{Flaw: "a removed disk gets a later entry", Run: func(flawed bool) *oracle.Violation {
 		return checkNoData(entriesFor(removedDisk[0].id, oracle.Pick[core.Instance](flawed, 5, 4)), removedDisk)
 	}},
@@ -44,7 +44,7 @@ var admissionCases = []oracle.Case{
 	}},
 	{Flaw: "a removed disk is admitted", Run: func(flawed bool) *oracle.Violation {
 		disk := oracle.Pick(flawed, removedDisk[0].id, core.Incarnation{3})
-		return checkNotListed(stepTo(func(m *core.Membership) { m.Learners[0].Admitted = disk }), "n2", removedDisk)
+		return checkNotListed(stepTo(func(m *core.Membership) { m.Learners[0].Joined = disk }), "n2", removedDisk)
 	}},
 	{Flaw: "a removed disk gets a vote", Run: func(flawed bool) *oracle.Violation {
 		voter := core.Member{Name: "n2", Incarnation: oracle.Pick(flawed, removedDisk[0].id, core.Incarnation{3})}
@@ -85,7 +85,7 @@ var secondClusterCases = []oracle.Case{
 	}},
 }
 
-var admissionLivenessCases = []oracle.Case{
+var joiningLivenessCases = []oracle.Case{
 	{Flaw: "serve-alone has no effect", Run: func(flawed bool) *oracle.Violation {
 		s := &cluster.StrangerState{IsMember: true, Cluster: otherCluster, ConfirmedAt: 1, Leads: !flawed}
 		return checkStranger(s, realCluster, 2+serveAloneBound, 1)
