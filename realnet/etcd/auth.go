@@ -22,11 +22,17 @@ import (
 // Authenticate checks a password and returns a token that every node accepts until it goes unused for its
 // lifetime, the password is set again or the user is removed. A wrong password, an unknown user and a user
 // without a password get the same error after the same work.
+//
+// If the call has a token from auth.LocalToken, it is a local login, which needs no master and returns that token.
 func (s *Server) Authenticate(ctx context.Context, r *pb.AuthenticateRequest) (*pb.AuthenticateResponse, error) {
 	name := auth.StoredName(r.Name)
 	if len(name) > command.MaxUserNameBytes || len(r.Password) > command.MaxPasswordBytes {
 		s.logFailedLogin(callerOf(ctx), s.node.Policy(), name)
 		return nil, rpctypes.ErrGRPCAuthFailed // such a request must not hold its memory in the queue
+	}
+	c := callerOf(ctx)
+	if c.token != nil && auth.IsLocalToken(*c.token) {
+		return s.logInLocally(ctx, name, r.Password)
 	}
 	policy, err := s.currentPolicy(ctx)
 	if err != nil {
@@ -40,7 +46,6 @@ func (s *Server) Authenticate(ctx context.Context, r *pb.AuthenticateRequest) (*
 			return nil, err
 		}
 	}
-	c := callerOf(ctx)
 	origin := c.conn.slot.Origin()
 	login, correct := s.passwords.checkReturning(policy, name, r.Password, origin)
 	if !correct {
@@ -58,6 +63,31 @@ func (s *Server) Authenticate(ctx context.Context, r *pb.AuthenticateRequest) (*
 	}
 	c.conn.openSession(login)
 	return &pb.AuthenticateResponse{Header: s.localHeader(ctx), Token: policy.Token(login, time.Now().UnixMilli())}, nil
+}
+
+// logInLocally verifies a password against the node's own policy. See auth.LocalLogins.
+func (s *Server) logInLocally(ctx context.Context, name, password string) (*pb.AuthenticateResponse, error) {
+	c := callerOf(ctx)
+	policy := s.node.Policy()
+	if policy.Open() {
+		return nil, rpctypes.ErrGRPCAuthNotEnabled
+	}
+	correct, err := c.hash(ctx, func() bool {
+		if hash := policy.IncompleteHash(name); hash != "" {
+			return bcrypt.CompareHashAndPassword([]byte(hash), []byte(password)) == nil
+		}
+		_, correct := s.passwords.check(policy, name, password, c.conn.slot.Origin())
+		return correct
+	})
+	if err != nil {
+		return nil, err
+	}
+	if !correct {
+		s.logFailedLogin(c, policy, name)
+		return nil, rpctypes.ErrGRPCAuthFailed
+	}
+	s.cfg.Tokens.AddLocal(policy, name, *c.token)
+	return &pb.AuthenticateResponse{Token: *c.token}, nil
 }
 
 // hash waits for the caller's turn to hash a password, and then calls compute, which reports whether the password is

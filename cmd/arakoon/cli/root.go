@@ -53,9 +53,12 @@ protocol and etcd's API, each with its own keys. Pass --etcd for the keys of etc
   arakoon status                     # see what is wrong, and what to do
   arakoon init HOST1 HOST2 HOST3     # set up a cluster on three machines
   arakoon help backup undo           # read about a command`,
-		SilenceErrors:     true,
-		SilenceUsage:      true,
-		PersistentPreRunE: func(c *cobra.Command, _ []string) error { return checkFlags(a, c) },
+		SilenceErrors: true,
+		SilenceUsage:  true,
+		PersistentPreRunE: func(c *cobra.Command, _ []string) error {
+			_, a.ForOutage = c.Annotations[term.ForOutage]
+			return checkFlags(a, c)
+		},
 	}
 	root.SetIn(a.Stdin)
 	root.SetOut(a.Stdout)

@@ -3,15 +3,22 @@
 package dropin
 
 import (
+	"errors"
 	"fmt"
+	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/cmd/e2e/internal/etcdcluster"
 	"github.com/openvstorage/arakoon-go/cmd/e2e/internal/harness"
+	"github.com/openvstorage/arakoon-go/kvstore/auth"
+	"github.com/openvstorage/arakoon-go/realnet/server/admin"
 )
 
 // A securedSite is a site whose clients use TLS, and are identified by a password or by a certificate.
@@ -163,6 +170,54 @@ func TestConversionGivesNoRightsToACertificateThatEtcdIgnored(t *testing.T) {
 	_, err := harness.Output("", harness.Binary(t), "get", "--etcd", "app/key", "--endpoints", s.members[0].clients,
 		"--tls-ca-cert", s.ca+".crt", "--tls-cert", s.certificates["root"]+".crt", "--tls-key", s.certificates["root"]+".key")
 	require.ErrorContains(t, err, "anonymous", "the native protocol must ignore the certificate too")
+}
+
+// Nobody has logged in since the conversion, so the nodes have only etcd's hash of the password.
+func TestAPasswordSufficesForStatusWithoutAMasterAndGivesNoKeys(t *testing.T) {
+	s := newSecuredSite(t, etcdcluster.Current, 3, false)
+	s.stop()
+	s.serveArakoon()
+	m := s.members[0]
+	tlsFlags := []string{"--tls-ca-cert", s.ca + ".crt", "--tls-cert", s.certificates["nobody"] + ".crt"}
+	run := func(user string, args ...string) string {
+		args = slices.Concat(args, tlsFlags, []string{"--endpoints", m.clients, "--user", user})
+		out, _ := exec.Command(harness.Binary(t), args...).CombinedOutput() // status fails if the cluster is unavailable
+		return string(out)
+	}
+	waitForStatus := func(user, pattern string) {
+		require.NoError(t, harness.Poll(t.Context(), timeout, func() error {
+			if out := run(user, "status"); !regexp.MustCompile(pattern).MatchString(out) {
+				return errors.New(out)
+			}
+			return nil
+		}))
+	}
+	waitForStatus("app:apppw", `(?s)( yes .*){3}`)
+	signalAndWait(syscall.SIGKILL, s.members[1:]...)
+	waitForStatus("root:rootpw", "The cluster is unavailable")
+	require.Contains(t, run("root:guess", "status"), "password is wrong")
+
+	token := auth.LocalToken("root", "secret")
+	request := func(path string, args ...string) string {
+		return httpStatus(append(args, "--cacert", s.ca+".crt", "--cert", s.certificates["nobody"]+".crt", "--http1.1",
+			"--key", s.certificates["nobody"]+".key", "-H", "Authorization: Bearer "+token, m.clients+path)...)
+	}
+	adminRequest := func(path string, args ...string) string {
+		return request(path, append(args, "-H", admin.NodeHeader+": "+m.name)...)
+	}
+	logIn := func() string { return request("/v3/auth/authenticate", "-d", `{"name":"root","password":"rootpw"}`) }
+	require.Equal(t, "401", adminRequest("/statusz"))
+	require.Equal(t, "200", logIn())
+	require.Equal(t, "200", adminRequest("/statusz"))
+
+	s.launchArakoon(s.members[1:]...)
+	s.must(m, "app:apppw", "get c")
+	require.Equal(t, "200", logIn())
+	require.Equal(t, "401", request("/v3/kv/range", "-d", `{"key":"YXBwL2tleQ==","serializable":true}`))
+	for _, path := range []string{"/keys", "/key?key=app/key", "/watch"} {
+		require.Equal(t, "401", adminRequest(path), path)
+	}
+	require.Equal(t, "401", adminRequest("/members", "-X", "POST"))
 }
 
 func TestConversionKeepsUsersThatAreNotEnforced(t *testing.T) {

@@ -127,8 +127,9 @@ page and in its metrics until this command clears it, even across restarts.
 
 The command changes no data and does not remove the files that the node has set
 aside. It uses the node's admin port, and requires the admin role.`,
-		Example: "  arakoon node acknowledge arakoon_2",
-		Args:    cobra.ExactArgs(1),
+		Example:     "  arakoon node acknowledge arakoon_2",
+		Args:        cobra.ExactArgs(1),
+		Annotations: map[string]string{term.ForOutage: ""},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			cfg, n, err := connect.LookupNode(cmd.Context(), a, args[0])
 			if err != nil {
@@ -159,8 +160,9 @@ although another cluster calls it as a member.
 
 The command uses the node's admin port, and requires the admin role. If NODE has no
 admin port, stop it and run "arakoon cluster recover NODE --alone --yes" instead.`,
-		Example: "  arakoon node serve-alone arakoon_0",
-		Args:    cobra.ExactArgs(1),
+		Example:     "  arakoon node serve-alone arakoon_0",
+		Args:        cobra.ExactArgs(1),
+		Annotations: map[string]string{term.ForOutage: ""},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			cfg, n, err := connect.LookupNode(cmd.Context(), a, args[0])
 			if err != nil {

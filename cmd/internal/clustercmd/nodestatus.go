@@ -21,9 +21,10 @@ import (
 func nodeStatusCommand(a *term.App) *cobra.Command {
 	var watch bool
 	c := &cobra.Command{
-		Use:    "status [NODE...]",
-		Short:  `Replaced by "arakoon status NODE"`,
-		Hidden: true,
+		Use:         "status [NODE...]",
+		Short:       `Replaced by "arakoon status NODE"`,
+		Hidden:      true,
+		Annotations: map[string]string{term.ForOutage: ""},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return showStatus(cmd.Context(), a, args, watch, true, func(cfg *config.Config, all []nodeStatus) error {
 				return printNodes(cmd.Context(), a, cfg, all, args, nil)

@@ -50,7 +50,7 @@ of a node. Each link that the command prints works only once. Keep it secret.`,
 		Example: `  arakoon status
   arakoon status arakoon_1 --watch
   ssh -t -L 8400:127.0.0.1:8400 m10 arakoon status --web --port 8400`,
-		Annotations: map[string]string{"output": term.OutputINI},
+		Annotations: map[string]string{"output": term.OutputINI, term.ForOutage: ""},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
 			case a.Flags.Output == term.OutputINI:

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -17,6 +18,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/cmd/internal/term"
+	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/realnet/address"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/client"
@@ -46,6 +48,9 @@ const (
 	// loginGracePeriod is how long a login may delay the attempt at the next address, or a new connection. It is shorter
 	// than members.SurveyTimeout, so that a slow login does not make a healthy node appear to be down.
 	loginGracePeriod = 500 * time.Millisecond
+	// outageGracePeriod is how long a command for an outage waits for a login with a master. It is also how long that
+	// command waits for the other nodes once one has accepted a local login.
+	outageGracePeriod = 2 * time.Second
 )
 
 // logIn logs in as the user in --user, and makes cfg present the token. A command that loads its configuration
@@ -110,16 +115,35 @@ func (l *login) currentToken() string {
 	return token
 }
 
-// renew tries the addresses until one has accepted or refused the password. It starts the next attempt when one has
-// failed or is slow, because a stalled node would otherwise delay every command.
-func (l *login) renew() (err error) {
-	ctx, cancel := context.WithTimeout(l.ctx, l.app.Flags.Timeout)
+// renew obtains a new token. A command for an outage resorts to a local login, unless it already has a better token.
+func (l *login) renew() error {
+	token, _ := l.token.Load().(string)
+	if !l.app.ForOutage || token != "" && !auth.IsLocalToken(token) {
+		return l.logInWithMaster(l.app.Flags.Timeout)
+	}
+	err := l.logInWithMaster(min(outageGracePeriod, l.app.Flags.Timeout))
+	if err == nil || errors.Is(err, client.ErrDenied) {
+		return err
+	}
+	return l.logInLocally()
+}
+
+// logInWithMaster tries the addresses until one has accepted or refused the password. It starts the next attempt when
+// one has failed or is slow, because a stalled node would otherwise delay every command.
+func (l *login) logInWithMaster(timeout time.Duration) (err error) {
+	ctx, cancel := context.WithTimeout(l.ctx, timeout)
 	defer cancel()
 	results := make(chan error, len(l.addresses))
 	for started, failed := 0, 0; failed < len(l.addresses); {
 		if started < len(l.addresses) {
 			address := l.addresses[started]
-			go func() { results <- l.renewAt(ctx, address) }()
+			go func() {
+				token, err := l.authenticate(ctx, address, "")
+				if err == nil {
+					l.token.Store(token)
+				}
+				results <- err
+			}()
 			started++
 		}
 		select {
@@ -131,31 +155,71 @@ func (l *login) renew() (err error) {
 		case <-time.After(loginGracePeriod):
 		}
 	}
-	return term.ExitErrorf(term.ExitUnavailable, "--user: cannot log in: %v. Next: check that the cluster has a master "+
-		"and an etcd port, or use a certificate or a token, which need neither", err)
+	return term.ExitErrorf(term.ExitUnavailable, "--user: cannot log in: %v. Next: check with arakoon status that the "+
+		"cluster has a master and an etcd port, or use a certificate or a token, which need neither", err)
 }
 
-func (l *login) renewAt(ctx context.Context, address string) error {
+// logInLocally presents the password to every node, which verifies it against its own copy of the users (see
+// auth.LocalLogins). Those copies may differ, so a refusal counts only if no node accepts the password. It is no error
+// if no node can be reached, because the command can report that or may even require it.
+func (l *login) logInLocally() error {
+	ctx, cancel := context.WithTimeout(l.ctx, l.app.Flags.Timeout)
+	defer cancel()
+	name, _, _ := strings.Cut(l.app.Flags.User, ":")
+	token := auth.LocalToken(auth.StoredName(name), rand.Text())
+	var accepted atomic.Bool
+	failures := make([]error, len(l.addresses))
+	var attempts sync.WaitGroup
+	for i, address := range l.addresses {
+		attempts.Go(func() {
+			var result string
+			result, failures[i] = l.authenticate(ctx, address, token)
+			if result == token && !accepted.Swap(true) {
+				time.AfterFunc(outageGracePeriod, cancel)
+			}
+		})
+	}
+	attempts.Wait()
+	if accepted.Load() {
+		l.token.Store(token)
+	} else if i := slices.IndexFunc(failures, isRefusal); i >= 0 {
+		return failures[i]
+	}
+	return nil
+}
+
+// isRefusal reports whether a login has failed although the node has responded.
+func isRefusal(err error) bool {
+	dial, isNetwork := errors.AsType[*net.OpError](err)
+	unreachable := isNetwork && dial.Op == "dial" || errors.Is(err, context.DeadlineExceeded)
+	return err != nil && !unreachable
+}
+
+// authenticate logs in at one address, and returns the token, which is empty while access control is off. The login is
+// local unless localToken is empty.
+func (l *login) authenticate(ctx context.Context, address, localToken string) (token string, err error) {
 	name, password, _ := strings.Cut(l.app.Flags.User, ":")
 	body, _ := json.Marshal(map[string]string{"name": name, "password": password}) // strings are always encodable
 	// The dialer performs the TLS handshake, and every node accepts this host name.
 	request, _ := http.NewRequestWithContext(ctx, http.MethodPost, "http://localhost/v3/auth/authenticate", bytes.NewReader(body))
+	if localToken != "" {
+		request.Header.Set("Authorization", localToken)
+	}
 	dial := func(context.Context, string, string) (net.Conn, error) { return l.dialer.DialUnnamed(ctx, address) }
 	response, err := (&http.Transport{DialContext: dial, DisableKeepAlives: true}).RoundTrip(request)
 	if err != nil {
-		return certs.Explain(err)
+		return "", certs.Explain(err)
 	}
 	defer func() { _ = response.Body.Close() }() // only read
 	var result struct{ Token, Message string }
 	switch err := json.NewDecoder(io.LimitReader(response.Body, 1<<16)).Decode(&result); {
 	case err != nil:
-		return fmt.Errorf("%s is not an etcd port that admits this client (%s)", address, response.Status)
+		return "", fmt.Errorf("%s is not an etcd port that admits this client (%s)", address, response.Status)
 	case strings.Contains(result.Message, "authentication failed"):
-		return fmt.Errorf("--user: %w: the name %s or its password is wrong. Next: correct it, "+
+		return "", fmt.Errorf("--user: %w: the name %s or its password is wrong. Next: correct it, "+
 			"or have an admin set the password", client.ErrDenied, name)
 	case result.Token == "" && !strings.Contains(result.Message, "authentication is not enabled"):
-		return fmt.Errorf("%s: %s", address, result.Message)
+		return "", fmt.Errorf("%s: %s", address, result.Message)
 	}
-	l.token.Store(result.Token)
-	return nil
+	return result.Token, nil
 }

@@ -72,8 +72,9 @@ the clone waits. The original cluster is not affected.`,
   arakoon cluster recover arakoon_0 --yes
   arakoon cluster recover arakoon_0 --from /mnt/arakoon_1 --skip 1207 --yes
   arakoon cluster recover arakoon_0 --config test.ini --clone --yes`,
-		Args: cobra.MaximumNArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error { return recoverCluster(cmd.Context(), a, args, &f) },
+		Args:        cobra.MaximumNArgs(1),
+		Annotations: map[string]string{term.ForOutage: ""},
+		RunE:        func(cmd *cobra.Command, args []string) error { return recoverCluster(cmd.Context(), a, args, &f) },
 	}
 	c.Flags().BoolVar(&f.yes, "yes", false, "carry out the recovery")
 	c.Flags().StringArrayVar(&f.from, "from", nil, "also read this copy of another node's directory (repeatable)")

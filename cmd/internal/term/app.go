@@ -27,7 +27,13 @@ type App struct {
 	EtcdFlags bool
 	// Login returns the current token of --user. It is nil until the command has logged in.
 	Login func() string
+	// ForOutage is true if the command has the annotation ForOutage.
+	ForOutage bool
 }
+
+// ForOutage is the key of an annotation for the commands that an operator needs while there is no master. With --user,
+// they fall back on a login that gives no access to keys.
+const ForOutage = "for-outage"
 
 // Endpoints returns the value of --endpoints, or else that of ARAKOON_ENDPOINTS unless a configuration file was named.
 func (a *App) Endpoints() []string {

@@ -10,17 +10,22 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/internal/tlslistener"
 )
 
-// Tokens is the node's auth.TokenUses, together with a lock and the clocks. It is safe for concurrent use.
+// Tokens holds the node's auth.TokenUses and auth.LocalLogins, together with a lock and the clocks. It is safe for
+// concurrent use.
 type Tokens struct {
 	start time.Time
 
-	mu   sync.Mutex
-	uses auth.TokenUses
+	mu    sync.Mutex
+	uses  auth.TokenUses
+	local auth.LocalLogins
 }
+
+// localLoginLifetime exceeds the time after which a command logs in again.
+const localLoginLifetime = time.Minute
 
 // NewTokens returns a Tokens under which a token expires if it is not used for the given time.
 func NewTokens(lifetime time.Duration) *Tokens {
-	return &Tokens{start: time.Now(), uses: auth.TokenUses{Lifetime: lifetime}}
+	return &Tokens{start: time.Now(), uses: auth.TokenUses{Lifetime: lifetime}, local: auth.LocalLogins{Lifetime: localLoginLifetime}}
 }
 
 // Use reports whether a verified token has not expired, and extends it if so. See auth.TokenUses.Use.
@@ -42,6 +47,20 @@ func (t *Tokens) Identify(policy *auth.Policy, token string) (user string, isLog
 		return login.User, true
 	}
 	return "", login.User != ""
+}
+
+// AddLocal records a local login, whose password the caller has verified against policy. See auth.LocalLogins.
+func (t *Tokens) AddLocal(policy *auth.Policy, user, token string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.local.Add(policy, user, token, time.Since(t.start))
+}
+
+// IdentifyLocal returns the user of a local login, or "". The result must not give access to keys.
+func (t *Tokens) IdentifyLocal(policy *auth.Policy, token string) string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.local.UserOf(policy, token, time.Since(t.start))
 }
 
 // CertificateUser returns the user that the certificate of a connection identifies on the client port or the admin port,

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
@@ -39,13 +40,21 @@ func TLSRefusal() []byte {
 var (
 	errNoIdentity   = errors.New("authentication required: use a certificate signed by the cluster's CA, or a token. Next: arakoon tls issue NAME, or arakoon user token NAME")
 	errUnknownToken = errors.New("the token does not belong to any user. Next: arakoon user token NAME")
+	errLocalLogin   = errors.New("a login without a master gives no access to keys. Next: repeat the command once the cluster has a master")
 )
+
+// outagePaths lists the requests for which a local login identifies its user. See auth.LocalLogins.
+var outagePaths = []string{"/", "/statusz", "/serve-alone", "/acknowledge"}
 
 // identify returns the caller's user name. A token takes precedence over the client certificate. If
 // authentication fails, identify returns command.Anonymous and an error.
 func (s *Server) identify(r *http.Request) (string, error) {
 	if token, sent := tokenOf(r); sent {
-		if user, _ := s.cfg.Tokens.Identify(s.backend.Policy(), token); user != "" {
+		user, _ := s.cfg.Tokens.Identify(s.backend.Policy(), token)
+		if auth.IsLocalToken(token) && slices.Contains(outagePaths, r.URL.Path) {
+			user = s.cfg.Tokens.IdentifyLocal(s.backend.Policy(), token)
+		}
+		if user != "" {
 			return user, nil
 		}
 		return command.Anonymous, errUnknownToken
@@ -101,6 +110,9 @@ func (s *Server) page(do http.HandlerFunc) http.HandlerFunc {
 func (s *Server) authorizeRead(r *http.Request) (user string, err error) {
 	if err := s.checkSite(r); err != nil {
 		return command.Anonymous, err
+	}
+	if token, _ := tokenOf(r); auth.IsLocalToken(token) {
+		return command.Anonymous, errLocalLogin
 	}
 	user, err = s.identify(r)
 	if err == nil || errors.Is(err, errUnknownToken) || s.cfg.Rules.KeysNeedIdentity {

@@ -31,9 +31,16 @@ func (s *session) identity() ([]byte, error) {
 		if s.server.backend.PolicyPending() {
 			return nil, &command.Error{Code: command.CodeMaxConnections, Message: MsgReplaying}
 		}
-		if !s.hasRole() {
+		if !s.hasRole() && !s.hasLocalLogin() {
 			return nil, s.server.backend.Policy().Require(s.user, command.Grant{Role: command.RoleRead})
 		}
 	}
 	return json.Marshal(s.server.cfg.Members())
+}
+
+// hasLocalLogin reports whether the session's token belongs to a local login of a user with a role. Such a session
+// remains anonymous for all other requests.
+func (s *session) hasLocalLogin() bool {
+	policy := s.server.backend.Policy()
+	return s.userToken != nil && policy.HasRole(s.server.cfg.Tokens.IdentifyLocal(policy, s.userToken.text))
 }
