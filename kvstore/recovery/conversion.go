@@ -46,12 +46,20 @@ type Conversion struct {
 
 	home    disk.Disk
 	restore RestoreOptions
+	began   time.Time // of the first Step
 }
+
+// outsiderGracePeriod is the time for which a restored member looks for the nodes that only its flags list. Members
+// that were restored as separate clusters, and are started together, would otherwise all found one before they meet.
+const outsiderGracePeriod = 2 * time.Second
 
 // BeginConversion resumes or begins a conversion. home is the data directory, and offer.Disabled must be true if
 // EtcdDir has already been renamed. restore must specify the Backup, the Files, the ClusterID and the Store. The
 // caller must keep etcd from opening the directory. A disabled member whose files already belong to a cluster (see
 // ClusterOf) needs no Conversion.
+//
+// It returns an error that wraps disk.ErrFull if the copy of the data would not fit. Every member needs that copy, and
+// once all have made their offers, none of them can start etcd without manual work.
 func BeginConversion(home disk.Disk, offer Offer, restore RestoreOptions) (*Conversion, error) {
 	c := &Conversion{Offer: offer, home: home, restore: restore}
 	if offer.Disabled {
@@ -64,7 +72,14 @@ func BeginConversion(home disk.Disk, offer Offer, restore RestoreOptions) (*Conv
 		return nil, fmt.Errorf("the directory holds etcd's data in %s, and also %s from Arakoon. Next: to use etcd's data, "+
 			"move everything else to a safe place. To use Arakoon's data, move %[1]s away", EtcdDir, found[0].Path)
 	}
-	return c, err
+	if err != nil {
+		return nil, err
+	}
+	bytes, _, err := restore.Backup.keySpace.Check(func(Step, int64, int64) error { return nil })
+	if err != nil {
+		return nil, err
+	}
+	return c, checkSpace(restore.Files, bytes)
 }
 
 // Converting reports whether a conversion has begun in the data directory, and FinishConversion has not been called.
@@ -81,7 +96,7 @@ func FinishConversion(home disk.Disk) error {
 type Verdict struct {
 	// ClusterID is the ID of the cluster in which the node must start now. It is empty while the node must wait.
 	ClusterID string
-	// Missing lists the members that have made no offer.
+	// Missing lists the members that have made no offer, or else the other nodes that may still respond.
 	Missing []Peer
 	// Founder names the chosen member, or is empty.
 	Founder string
@@ -100,6 +115,9 @@ func (c *Conversion) Step(peers []Peer, now time.Time, random func([]byte)) (v V
 	}
 	offers, missing, err := collectOffers(c.Offer, peers)
 	if err == nil && len(missing) == 0 {
+		missing = c.awaitedOutsiders(peers, now)
+	}
+	if err == nil && len(missing) == 0 {
 		v.Founder, err = chooseFounder(offers)
 	}
 	if v.Founder == "" {
@@ -114,6 +132,18 @@ func (c *Conversion) Step(peers []Peer, now time.Time, random func([]byte)) (v V
 	}
 	v.ClusterID = c.restore.ClusterID
 	return v, c.found(offers, now, random)
+}
+
+// awaitedOutsiders returns the peers that only the flags list, unless outsiderGracePeriod has passed or does not apply.
+func (c *Conversion) awaitedOutsiders(peers []Peer, now time.Time) []Peer {
+	if c.began.IsZero() {
+		c.began = now
+	}
+	// A clock that is set back ends the wait too.
+	if !c.Offer.Restored || c.Offer.Disabled || now.Sub(c.began).Abs() >= outsiderGracePeriod {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(peers), func(p Peer) bool { return p.IsMember })
 }
 
 func (c *Conversion) disable() error {

@@ -48,6 +48,11 @@ func (m *machine) files() replica.Files {
 	return replica.Files{Log: m.log, LogDir: ".", Stores: []replica.File{{Disk: m.home, Path: storePath}}}
 }
 
+// optionsFor returns the options for a conversion of data that needs the given space.
+func (m *machine) optionsFor(bytes int64) RestoreOptions {
+	return RestoreOptions{Files: m.files(), Backup: FromKeySpace(listedKeys{bytes: bytes})}
+}
+
 // holdsEtcd reports whether etcd's directory has the given name on d.
 func holdsEtcd(d disk.Disk, name string) bool {
 	f, err := d.Open(name)
@@ -160,7 +165,7 @@ func (s *conversionSim) startArakoon(m *machine) (err error) {
 		keys.entries = append(keys.entries,
 			mvcc.Entry{Key: fmt.Sprintf("%04d", i), CreateRevision: i + 2, ModRevision: i + 2, Version: 1})
 	}
-	options := RestoreOptions{Backup: FromKeySpace(keys, 0), Files: m.files(), ClusterID: clusterID,
+	options := RestoreOptions{Backup: FromKeySpace(keys), Files: m.files(), ClusterID: clusterID,
 		Store: kvstore.Options{Cache: smallCache()}}
 	m.conversion, err = BeginConversion(m.home, offer, options)
 	m.process = converts
@@ -370,7 +375,8 @@ func TestConversion_RefusesWithoutAChange(t *testing.T) {
 	}{
 		{"etcd runs", func(p *Peer) { *p = Peer{Name: p.Name, EtcdServer: "3.5.0"} }, false, "b runs etcd"},
 		{"a cluster runs", func(p *Peer) { p.ClusterID = "x" }, false, "b already runs"},
-		{"a cluster runs at a URL in the flags", func(p *Peer) { *p = Peer{Name: "z", ClusterID: "x"} }, false, "z already runs"},
+		{"a cluster runs at a URL in the flags", func(p *Peer) { *p = Peer{Name: "z", ClusterID: "x"} }, false, "remove it from"},
+		{"a conversion runs at a URL in the flags", func(p *Peer) { p.IsMember = false }, false, "remove it from"},
 		{"other members", func(p *Peer) { p.Offer.Cluster = "d" }, false, "lists other members"},
 		{"another member at the URL", func(p *Peer) { p.Offer.Name = "c" }, false, "lists other members"},
 		{"one member is restored", restored(true), false, "same snapshot"},
@@ -395,7 +401,7 @@ func TestConversion_RefusesWithoutAChange(t *testing.T) {
 			m.etcd.Name = "a"
 			require.NoError(t, writeDurably(m.home, EtcdDir, etcdFiles))
 			before := m.home.Digest()
-			conversion, err := BeginConversion(m.home, m.etcd, RestoreOptions{Files: m.files()})
+			conversion, err := BeginConversion(m.home, m.etcd, m.optionsFor(0))
 			require.NoError(t, err)
 			_, err = conversion.Step(peers, testTime, seeded(1))
 			if c.reason == "" {
@@ -407,6 +413,45 @@ func TestConversion_RefusesWithoutAChange(t *testing.T) {
 			require.Equal(t, before, m.home.Digest())
 		})
 	}
+}
+
+// "etcdutl snapshot restore" creates a cluster of one member, unless it is given the others.
+func TestConversion_MembersThatWereRestoredAsSeparateClustersFindEachOther(t *testing.T) {
+	offer := Offer{Name: "a", Restored: true, Applied: 1, Last: 1}
+	begin := func() *Conversion {
+		m := &machine{home: simdisk.NewMem(0), log: simdisk.NewMem(0)}
+		require.NoError(t, writeDurably(m.home, EtcdDir, etcdFiles))
+		options := RestoreOptions{Backup: FromKeySpace(listedKeys{revision: 1}), Files: m.files(), ClusterID: clusterID,
+			Store: kvstore.Options{Cache: smallCache()}}
+		c, err := BeginConversion(m.home, offer, options)
+		require.NoError(t, err)
+		v, err := c.Step([]Peer{{Name: "b"}}, testTime, seeded(1))
+		require.NoError(t, err)
+		require.Equal(t, Verdict{Missing: []Peer{{Name: "b"}}}, v)
+		return c
+	}
+	for _, response := range []Peer{{Name: "b", Offer: &offer}, {Name: "b", ClusterID: clusterID}} {
+		c := begin()
+		_, err := c.Step([]Peer{response}, testTime.Add(outsiderGracePeriod/2), seeded(1))
+		require.ErrorContains(t, err, "restored as a cluster without b")
+		require.False(t, c.Offer.Disabled)
+	}
+
+	// An operator may restore one member and add the others later, without changing its flags.
+	v, err := begin().Step([]Peer{{Name: "b"}}, testTime.Add(outsiderGracePeriod), seeded(1))
+	require.NoError(t, err)
+	require.Equal(t, clusterID, v.ClusterID)
+}
+
+func TestConversion_MakesNoOfferWithoutSpaceForTheCopy(t *testing.T) {
+	const free = 1 << 20
+	m := &machine{home: simdisk.NewMem(0), log: simdisk.NewMem(0)}
+	require.NoError(t, writeDurably(m.home, EtcdDir, etcdFiles))
+	m.home.SetCapacity(m.home.Used() + free)
+	_, err := BeginConversion(m.home, Offer{Name: "a"}, m.optionsFor(2*free))
+	require.ErrorIs(t, err, disk.ErrFull)
+	_, err = BeginConversion(m.home, Offer{Name: "a"}, m.optionsFor(free/2))
+	require.NoError(t, err)
 }
 
 func TestConversion_RefusesEtcdDirectoryBesideTheFilesOfANode(t *testing.T) {
@@ -428,7 +473,7 @@ func TestConversion_OnAFullDiskKeepsEtcdsDirectoryOrLocksEtcdOut(t *testing.T) {
 		m := &machine{home: simdisk.NewMem(0), log: simdisk.NewMem(0)}
 		require.NoError(t, writeDurably(m.home, EtcdDir, etcdFiles))
 		m.home.SetCapacity(m.home.Used() + free)
-		c, err := BeginConversion(m.home, Offer{Name: "a"}, RestoreOptions{Files: m.files()})
+		c, err := BeginConversion(m.home, Offer{Name: "a"}, m.optionsFor(0))
 		require.NoError(t, err)
 		err = c.disable()
 		require.Equal(t, err != nil, holdsEtcd(m.home, EtcdDir), "with %d free bytes: %v", free, err)

@@ -260,7 +260,7 @@ func readPendingIntent(files replica.Files) (in *intent, name string, err error)
 		return nil, "", err
 	}
 	if in, err = readIntent(files.Log, path.Join(files.LogDir, name)); err != nil {
-		return nil, "", fmt.Errorf("cannot complete an interrupted recovery: %s: %w. Next: copy the old files, without their suffix .aside-recovered-*, to another directory, empty this one, and run arakoon cluster recover --from with that directory", name, err)
+		return nil, "", fmt.Errorf("cannot complete an interrupted recovery: %s: %w. Next: copy the old files, without their suffix .aside-recovered-*, to another directory, move everything out of this one, and run arakoon cluster recover --from with that directory", name, err)
 	}
 	return in, name, nil
 }

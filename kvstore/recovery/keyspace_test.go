@@ -22,10 +22,16 @@ type listedKeys struct {
 	leases   []mvcc.Lease
 	entries  []mvcc.Entry
 	policy   *auth.Policy
+	bytes    int64
+	saved    core.WallTime
 	checkErr error
 }
 
-func (k listedKeys) Check(Progress) (int64, *auth.Policy, error) { return 0, k.policy, k.checkErr }
+func (k listedKeys) Check(Progress) (int64, *auth.Policy, error) {
+	return k.bytes, k.policy, k.checkErr
+}
+
+func (k listedKeys) SavedAt() core.WallTime { return k.saved }
 
 func (k listedKeys) Save(to mvcc.Saver, _ Progress) error {
 	if err := to.Revision(k.revision); err != nil {
@@ -55,7 +61,7 @@ func TestKeySpace_IsRestoredAcrossSeveralCheckpoints(t *testing.T) {
 	for i := range 2048 { // several parts
 		keys.entries = append(keys.entries, mvcc.Entry{Key: fmt.Sprint("small", i), CreateRevision: 2, ModRevision: 2, Version: 1})
 	}
-	_, r := restored(t, FromKeySpace(keys, 0), migrationTime, false)
+	_, r := restored(t, FromKeySpace(keys), migrationTime, false)
 	require.EqualValues(t, len(keys.entries), r.Contents.MVCC.Keys)
 	require.EqualValues(t, 1, r.Contents.MVCC.Leases)
 	require.False(t, r.Contents.MVCC.Restoring)
@@ -70,10 +76,10 @@ func TestKeySpace_RoundTripsAddLittleToTheRevision(t *testing.T) {
 	for range 100 {
 		saved := core.WallTimeOf(now)
 		now = now.Add(time.Minute)
-		_, r := restored(t, FromKeySpace(listedKeys{revision: revision}, saved), now, false)
+		_, r := restored(t, FromKeySpace(listedKeys{revision: revision, saved: saved}), now, false)
 		require.Greater(t, r.Contents.Revision, revision+bump, "the source may have continued after the snapshot")
 		require.Equal(t, revision > revisionAt(saved.Time()), r.Contents.AheadOfClock)
-		_, again := restored(t, FromKeySpace(listedKeys{revision: revision}, saved), now.Add(time.Second), false)
+		_, again := restored(t, FromKeySpace(listedKeys{revision: revision, saved: saved}), now.Add(time.Second), false)
 		require.GreaterOrEqual(t, again.Contents.Revision, r.Contents.Revision+revisionsPerSecond)
 		revision = r.Contents.Revision + bump
 	}
@@ -110,7 +116,7 @@ func TestKeySpace_KeepsItsUsersAndAddsAnAdminBesideThem(t *testing.T) {
 		"off, with a user as that admin": {policy: off, initialAdmin: "app"},
 	} {
 		n := emptyNode(t)
-		o := n.restoreOptions(FromKeySpace(listedKeys{revision: 5, policy: c.policy}, 0))
+		o := n.restoreOptions(FromKeySpace(listedKeys{revision: 5, policy: c.policy}))
 		o.Admin = c.admin
 		o.InitialAdmin = c.initialAdmin
 		o.TLS = c.tls
@@ -141,7 +147,7 @@ func TestKeySpace_InvalidDataLeavesNoFiles(t *testing.T) {
 		"lease 0":         {revision: 5, leases: []mvcc.Lease{{TTL: 5}}},
 	} {
 		n := emptyNode(t)
-		_, err := runRestore(n.restoreOptions(FromKeySpace(keys, 0)), migrationTime)
+		_, err := runRestore(n.restoreOptions(FromKeySpace(keys)), migrationTime)
 		require.Error(t, err, name)
 		n.requireEmpty()
 	}

@@ -85,11 +85,14 @@ func collectOffers(own Offer, peers []Peer) (offers []Offer, missing []Peer, err
 	offers = append(offers, own)
 	for _, p := range peers {
 		switch {
+		case !p.IsMember:
+			if err := refuseOutsider(own, p); err != nil {
+				return nil, nil, err
+			}
 		case p.ClusterID != "":
 			return nil, nil, fmt.Errorf("member %s already runs in an Arakoon cluster, beside which etcd's data must not "+
-				"found another. Next: to join that cluster, empty this directory, and pass --initial-cluster-state existing. "+
-				"To replace it, stop all of its members and restore each of them", p.Name)
-		case !p.IsMember:
+				"found another. Next: if that cluster has your data, %s. To give its data up instead, stop all of its "+
+				"members and restore each of them", p.Name, joinInstead)
 		case p.Offer == nil:
 			missing = append(missing, p)
 		case p.Offer.Name != p.Name || p.Offer.Cluster != own.Cluster:
@@ -107,6 +110,28 @@ func collectOffers(own Offer, peers []Peer) (offers []Offer, missing []Peer, err
 	}
 	slices.SortFunc(offers, func(a, b Offer) int { return strings.Compare(a.Name, b.Name) })
 	return offers, missing, refuseEtcdPeers(peers)
+}
+
+// joinInstead is the next step for a directory that is left over beside a running cluster.
+const joinInstead = "move this directory to a safe place, and start the node with --initial-cluster-state existing"
+
+// refuseOutsider returns an error if a peer that only the flags list has data. Either the flags are outdated, which
+// etcd does not notice, or the operator expects one cluster and would get two that both accept updates.
+func refuseOutsider(own Offer, p Peer) error {
+	const correctFlag = "remove it from --initial-cluster"
+	switch {
+	case p.ClusterID == "" && p.Offer == nil:
+		return nil
+	case own.Restored:
+		return fmt.Errorf("this directory was restored as a cluster without %s, which --initial-cluster lists and which "+
+			"has data too. Next: for one cluster, stop all members, move their directories to a safe place, and repeat "+
+			"etcdutl snapshot restore on each with its --name, --initial-advertise-peer-urls and --initial-cluster. "+
+			"If %[1]s belongs to another cluster, %s. To join that cluster, %s", p.Name, correctFlag, joinInstead)
+	default:
+		return fmt.Errorf("--initial-cluster lists %s, which is not a member according to etcd's data, and another "+
+			"cluster runs at its URL. Next: if that entry is outdated, %s. Only if that cluster has newer data, %s",
+			p.Name, correctFlag, joinInstead)
+	}
 }
 
 // RestartEtcd is the next step for directories that etcd has left incomplete or unequal.

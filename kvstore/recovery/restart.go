@@ -12,7 +12,7 @@ import (
 
 // ErrRestoreInterrupted means that the directories belong to a restore that has not completed.
 var ErrRestoreInterrupted = errors.New("a restore into this node's directories was interrupted, so they hold no usable data. " +
-	"Next: repeat arakoon restore. To give the restore up, empty the directories")
+	"Next: repeat arakoon restore. To give the restore up, move the files in the directories away")
 
 // stateFiles returns the existing files that hold a node's log or store.
 func stateFiles(files replica.Files) (found []replica.File, err error) {

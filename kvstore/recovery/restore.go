@@ -290,7 +290,7 @@ func (r *Restore) Permit(responses []Response) error {
 		case !r.opts.Replace:
 			return fmt.Errorf("%w: %s is running in cluster_incarnation %s, and the configuration uses an address of that cluster. "+
 				"Next: for a copy beside it, give every node a new IP address or new ports. To give that cluster up, "+
-				"stop its nodes first, and pass --replace if the backup belongs to it, or else empty their directories. %s",
+				"stop its nodes first, and pass --replace if the backup belongs to it, or else move their files to a safe place. %s",
 				ErrRestoreRefused, a.Node, a.Cluster, joinAdvice)
 		case !r.Related(a.Cluster):
 			return fmt.Errorf("%w with --replace: %s is running in cluster_incarnation %s, which the backup does not know and could not fence. "+
@@ -321,10 +321,10 @@ func (r *Restore) Prepare(random func([]byte)) (err error) {
 		return err
 	}
 	r.prepared = true
-	work := workFile(o.Files)
-	if free, err := work.Disk.Free(); err == nil && free < uint64(o.Backup.Info.Bytes) {
-		return explainFull(fmt.Errorf("%w: the store needs about %d MiB, but only %d MiB are free", disk.ErrFull, o.Backup.Info.Bytes>>20+1, free>>20))
+	if err := checkSpace(o.Files, o.Backup.Info.Bytes); err != nil {
+		return err
 	}
+	work := workFile(o.Files)
 	opts := o.Store
 	opts.Disk = work.Disk
 	opts.Path = work.Path
@@ -358,6 +358,15 @@ func (r *Restore) examineLater() error {
 		r.result.Revocations = revocations(restored, later)
 	}
 	return err
+}
+
+// checkSpace returns an error if the disk is known to lack the space for a store of the given size.
+func checkSpace(files replica.Files, bytes int64) error {
+	free, err := workFile(files).Disk.Free()
+	if err != nil || free >= uint64(bytes) {
+		return nil // if the free space is unknown, a full disk is reported later
+	}
+	return explainFull(fmt.Errorf("%w: the store needs about %d MiB, but only %d MiB are free", disk.ErrFull, bytes>>20+1, free>>20))
 }
 
 func explainFull(err error) error {

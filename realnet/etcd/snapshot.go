@@ -67,7 +67,7 @@ func (s *Server) snapshot(ctx context.Context, stream pb.Maintenance_SnapshotSer
 		if err != nil {
 			return 0, nil, err
 		}
-		w, err := etcdsnapshot.NewWriter(kvstore.ExportedMVCC(checkpoint), summary.Policy, scratch)
+		w, err := etcdsnapshot.NewWriter(kvstore.ExportedMVCC(checkpoint), summary.Policy, time.Now(), scratch)
 		if err != nil {
 			return 0, nil, err
 		}

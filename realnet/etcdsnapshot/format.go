@@ -47,6 +47,10 @@ const (
 // metaConsistentIndex is the key of bucketMeta that holds the index of the last applied log entry (u64, big-endian).
 const metaConsistentIndex = "consistent_index"
 
+// metaSaved is a key of bucketMeta that only a Writer creates. It holds the revision of the snapshot and the time of
+// its creation in Unix milliseconds (two u64, big-endian). etcd keeps the key while it changes the rest of the database.
+const metaSaved = "savedByArakoon"
+
 // A position identifies one change to one key. It is the key of an entry in bucketKey.
 type position struct {
 	revision  int64

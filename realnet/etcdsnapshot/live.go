@@ -86,13 +86,19 @@ func (b *batch) shrink() {
 	b.keys = kept
 }
 
-// eachLiveKey calls visit for each key that exists at the end of the history, in ascending order. It
-// returns the last revision and the number of changes in the history.
-func (s *Snapshot) eachLiveKey(visit func(key []byte, r *record) error) (last, changes int64, err error) {
+// historySummary describes the entries of bucketKey.
+type historySummary struct {
+	last       int64 // revision of the last entry
+	beforeBump int64 // like last, but without the entries of "etcdutl snapshot restore --bump-revision"
+	changes    int64
+}
+
+// eachLiveKey calls visit for each key that exists at the end of the history, in ascending order.
+func (s *Snapshot) eachLiveKey(visit func(key []byte, r *record) error) (h historySummary, err error) {
 	b := &batch{budget: s.batchBytes}
 	for {
-		if last, changes, err = s.fill(b); err != nil {
-			return 0, 0, err
+		if h, err = s.fill(b); err != nil {
+			return h, err
 		}
 		b.sort()
 		for i := range b.records {
@@ -101,18 +107,18 @@ func (s *Snapshot) eachLiveKey(visit func(key []byte, r *record) error) (last, c
 				continue
 			}
 			if err := visit(b.key(r), r); err != nil {
-				return 0, 0, err
+				return h, err
 			}
 		}
 		if b.to == nil {
-			return last, changes, nil
+			return h, nil
 		}
 		*b = batch{budget: b.budget, from: b.to, records: b.records[:0], keys: b.keys[:0]}
 	}
 }
 
 // fill validates the whole history and offers each change to b.
-func (s *Snapshot) fill(b *batch) (last, changes int64, err error) {
+func (s *Snapshot) fill(b *batch) (h historySummary, err error) {
 	var previous position
 	err = s.each(bucketKey, func(e element) error {
 		p, err := decodePosition(e.key)
@@ -123,6 +129,9 @@ func (s *Snapshot) fill(b *batch) (last, changes int64, err error) {
 			return damaged("it has an impossible or duplicated change at revision %d", p.revision)
 		}
 		previous = p
+		if e.value.size > 0 || p.tombstone {
+			h.beforeBump = p.revision
+		}
 		c, err := s.db.readChange(p, e.value)
 		if err != nil || len(c.key) == 0 {
 			return err
@@ -133,10 +142,11 @@ func (s *Snapshot) fill(b *batch) (last, changes int64, err error) {
 			r.size = uint32(e.value.size)
 		}
 		b.add(c.key, r)
-		changes++
+		h.changes++
 		return nil
 	})
-	return previous.revision, changes, err
+	h.last = previous.revision
+	return h, err
 }
 
 // checksum continues a CRC-32 with some numbers.

@@ -11,6 +11,7 @@ import (
 	"hash/crc32"
 	"io"
 	"slices"
+	"time"
 
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
@@ -73,9 +74,13 @@ func readError(err error) error {
 // Contents describes a snapshot or a bare database.
 type Contents struct {
 	Revision int64
-	Keys     int64 // number of keys that exist at Revision
-	Bytes    int64 // total size of these keys and their values
-	Leases   int64
+	// Bump is the part of Revision that "etcdutl snapshot restore --bump-revision" has added, or 0 if a change follows it.
+	Bump int64
+	// SavedAt is the time at which a Writer saved the key space, without Bump. It is zero if etcd has changed the keys.
+	SavedAt time.Time
+	Keys    int64 // number of keys that exist at Revision
+	Bytes   int64 // total size of these keys and their values
+	Leases  int64
 	// Policy holds the users and roles, and is enforced if etcd has authentication enabled. It is nil if there are none.
 	Policy *auth.Policy
 	// Checksum covers the keys, their values and revisions, the leases, and Policy apart from its hashes. It does not
@@ -187,8 +192,8 @@ func ReadDatabase(file io.ReaderAt, size int64) (*Snapshot, error) {
 
 func readContents(db *database, batchBytes int) (*Snapshot, error) {
 	s := &Snapshot{db: db, buckets: map[string]extent{}, leases: map[int64]leaseUse{}, batchBytes: batchBytes}
-	steps := []func() error{s.findBuckets, s.readLeases, s.countKeys, s.readCompaction, s.readApplied,
-		s.readRoles, s.readUsers, s.readEnforcement, s.readOmitted, s.readMembers, s.readAlarms}
+	steps := []func() error{s.findBuckets, s.readLeases, s.countKeys, s.readCompaction, s.readSavedAt,
+		s.readApplied, s.readRoles, s.readUsers, s.readEnforcement, s.readOmitted, s.readMembers, s.readAlarms}
 	for _, step := range steps {
 		if err := step(); err != nil {
 			return nil, err
@@ -282,7 +287,7 @@ func (s *Snapshot) readLeases() error {
 const putOverhead = 24
 
 func (s *Snapshot) countKeys() error {
-	last, changes, err := s.eachLiveKey(func(key []byte, r *record) error {
+	history, err := s.eachLiveKey(func(key []byte, r *record) error {
 		size := int64(len(key)) + int64(r.valueSize)
 		s.Keys++
 		s.Checksum = checksum(s.Checksum, int64(crc32.ChecksumIEEE(key)), int64(r.checksum), r.revision, r.lease)
@@ -307,8 +312,9 @@ func (s *Snapshot) countKeys() error {
 		s.leases[r.lease] = use
 		return nil
 	})
-	s.Revision = max(1, last)
-	s.History = changes - s.Keys
+	s.Revision = max(1, history.last)
+	s.Bump = history.last - history.beforeBump
+	s.History = history.changes - s.Keys
 	return err
 }
 
@@ -325,9 +331,31 @@ func (s *Snapshot) readCompaction() error {
 			return err
 		}
 		p, err := decodePosition(value)
-		s.Revision = max(s.Revision, p.revision)
+		if p.revision > s.Revision {
+			s.Revision = p.revision
+			s.Bump = 0
+		}
 		return err
 	})
+}
+
+func (s *Snapshot) readSavedAt() error {
+	return s.each(bucketMeta, func(e element) error {
+		if string(e.key) != metaSaved || e.value.size != 16 {
+			return nil
+		}
+		value, err := s.db.readSmall(e)
+		if err == nil && int64(binary.BigEndian.Uint64(value)) == s.Revision-s.Bump {
+			s.SavedAt = time.UnixMilli(int64(binary.BigEndian.Uint64(value[8:])))
+		}
+		return err
+	})
+}
+
+// DropBump subtracts Bump from Revision, also for Save.
+func (s *Snapshot) DropBump() {
+	s.Revision = max(1, s.Revision-s.Bump)
+	s.Bump = 0
 }
 
 func (s *Snapshot) readApplied() error {
@@ -410,7 +438,7 @@ func (s *Snapshot) save(to mvcc.Saver) error {
 	if err := s.eachLease(to.Lease); err != nil {
 		return err
 	}
-	_, _, err := s.eachLiveKey(func(key []byte, r *record) error {
+	_, err := s.eachLiveKey(func(key []byte, r *record) error {
 		c, err := s.db.readChange(position{revision: r.revision}, extent{r.offset, int64(r.size)})
 		if err != nil {
 			return err

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	bolt "go.etcd.io/bbolt"
@@ -155,7 +156,7 @@ func policyAfter(t *testing.T, changes ...command.UserChange) *auth.Policy {
 
 // writeUsers returns a snapshot without keys.
 func writeUsers(t *testing.T, policy *auth.Policy) ([]byte, error) {
-	w, err := NewWriter(&writerSpace{}, policy, newScratch(t))
+	w, err := NewWriter(&writerSpace{}, policy, time.Time{}, newScratch(t))
 	if err != nil {
 		return nil, err
 	}

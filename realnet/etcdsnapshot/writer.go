@@ -9,6 +9,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/protobuf/encoding/protowire"
@@ -55,6 +56,7 @@ type Writer struct {
 	space    mvcc.BatchReader
 	scratch  Scratch
 	revision int64
+	savedAt  time.Time
 	small    smallBuckets // all entries but those of bucketKey and bucketLease
 	// index holds the length of the encoded KeyValue (u32) and the key of each change.
 	index   sorter
@@ -65,13 +67,13 @@ type Writer struct {
 
 // NewWriter reads the keys of space and computes the size of the snapshot. It returns mvcc.ErrRestoring
 // if the key space is incomplete. The key space and the file from scratch
-// must remain usable until Write has returned.
-func NewWriter(space mvcc.BatchReader, policy *auth.Policy, scratch Scratch) (*Writer, error) {
-	return newWriter(space, policy, scratch, sortBytes)
+// must remain usable until Write has returned. The snapshot records now as Contents.SavedAt.
+func NewWriter(space mvcc.BatchReader, policy *auth.Policy, now time.Time, scratch Scratch) (*Writer, error) {
+	return newWriter(space, policy, now, scratch, sortBytes)
 }
 
-func newWriter(space mvcc.BatchReader, policy *auth.Policy, scratch Scratch, runBytes int) (*Writer, error) {
-	w := &Writer{space: space, scratch: scratch, small: exportPolicy(policy),
+func newWriter(space mvcc.BatchReader, policy *auth.Policy, now time.Time, scratch Scratch, runBytes int) (*Writer, error) {
+	w := &Writer{space: space, scratch: scratch, savedAt: now, small: exportPolicy(policy),
 		index: sorter{scratch: scratch, runBytes: runBytes}}
 	err := w.buildIndex()
 	if err == nil {
@@ -118,7 +120,11 @@ func (w *Writer) buildIndex() error {
 	}
 	w.revision = counters.Revision
 	compacted := position{revision: w.revision}.encode()
-	w.small[bucketMeta] = map[string][]byte{metaFinishedCompaction: compacted, metaScheduledCompaction: compacted}
+	saved := binary.BigEndian.AppendUint64(nil, uint64(w.revision))
+	saved = binary.BigEndian.AppendUint64(saved, uint64(w.savedAt.UnixMilli()))
+	w.small[bucketMeta] = map[string][]byte{
+		metaFinishedCompaction: compacted, metaScheduledCompaction: compacted, metaSaved: saved,
+	}
 	var failed error
 	last := int64(0)
 	add := func(p position, e mvcc.Entry, valueLen int) bool {

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	bolt "go.etcd.io/bbolt"
@@ -71,8 +72,10 @@ func (s *writerScratch) Reserve(bytes int64) error {
 // testRunBytes makes the index of scatteredSpace need several runs.
 const testRunBytes = 1 << 10
 
+var testSavedAt = time.UnixMilli(1_800_000_000_000)
+
 func (s *writerScratch) write(space *writerSpace) ([]byte, error) {
-	w, err := newWriter(space, nil, s, testRunBytes)
+	w, err := newWriter(space, nil, testSavedAt, s, testRunBytes)
 	if err != nil {
 		return nil, err
 	}
@@ -240,7 +243,7 @@ func (closedOutput) Write([]byte) (int, error) { return 0, io.ErrClosedPipe }
 func TestWriter_KeepsNoValuesOnDiskAndLoadsThemAsItWrites(t *testing.T) {
 	space := scatteredSpace(t)
 	scratch := newScratch(t)
-	w, err := newWriter(space, nil, scratch, testRunBytes)
+	w, err := newWriter(space, nil, testSavedAt, scratch, testRunBytes)
 	require.NoError(t, err)
 	require.Empty(t, space.batches)
 	require.Less(t, scratch.disk.Counters().BytesWritten, w.Size()/500)

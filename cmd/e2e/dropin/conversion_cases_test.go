@@ -5,6 +5,7 @@ package dropin
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"fmt"
 	"net"
 	"os"
@@ -12,6 +13,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -298,7 +300,7 @@ func TestAnEtcdDirectoryNeverFoundsAClusterBesideARunningOne(t *testing.T) {
 		replaceDirectory()
 		before := treeDigest(t, m.dir)
 		s.launchArakoon(m)
-		m.requireFailure("already runs in an Arakoon cluster", "Nothing was changed")
+		m.requireFailure("start the node with --initial-cluster-state existing", "Nothing was changed")
 		require.Equal(t, before, treeDigest(t, m.dir))
 	}
 
@@ -325,4 +327,44 @@ func TestConversionAcceptsDirectoriesThatEtcd34Created(t *testing.T) {
 	s.stop()
 	s.convert()
 	s.requireWritable()
+}
+
+func TestMembersThatWereRestoredAsSeparateClustersRefuseToStart(t *testing.T) {
+	s := newSite(t, etcdcluster.Current, 3, "http")
+	s.startEtcd()
+	s.write()
+	snapshot := s.saveSnapshot()
+	s.kill()
+	for _, m := range s.members {
+		s.restoreWith(snapshot, m)
+	}
+	before := s.digests("")
+	s.launchArakoon(s.members...)
+	for _, m := range s.members {
+		m.requireFailure("restored as a cluster without", "Nothing was changed")
+	}
+	require.Equal(t, before, s.digests(""))
+
+	s.restore(snapshot, s.members)
+	s.convert()
+}
+
+func TestASecondRestoreWithABumpContinuesAtAHigherRevision(t *testing.T) {
+	s := stoppedSite(t, etcdcluster.Current, 1)
+	s.convert()
+	m := s.members[0]
+	snapshot := s.saveSnapshot()
+	var previous int64
+	// The result used to grow with the time between etcdutl and the start.
+	for _, age := range []time.Duration{time.Minute, 0} {
+		s.kill()
+		s.restore(snapshot, s.members, "--bump-revision", "1000000000", "--mark-compacted")
+		modified := time.Now().Add(-age)
+		require.NoError(t, os.Chtimes(filepath.Join(m.dir, "member", "snap", "db"), modified, modified))
+		s.convert()
+		var response struct{ Header struct{ Revision int64 } }
+		require.NoError(t, json.Unmarshal([]byte(m.etcdctl("put", "marker", "value", "-w", "json")), &response))
+		require.Greater(t, response.Header.Revision, previous)
+		previous = response.Header.Revision
+	}
 }

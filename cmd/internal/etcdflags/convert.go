@@ -13,7 +13,6 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/internal/backupcmd"
 	"github.com/openvstorage/arakoon-go/cmd/internal/datafile"
 	"github.com/openvstorage/arakoon-go/cmd/internal/term"
-	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/kvstore/recovery"
 	"github.com/openvstorage/arakoon-go/realnet/config"
@@ -84,11 +83,17 @@ func (c *conversion) run(ctx context.Context) error {
 	for _, text := range db.Warnings() {
 		c.log.Warn(text)
 	}
+	// No client has seen the bumped revision of a directory that has never had a leader. The bump would put the cluster
+	// ahead of the clock, and a second restore could then continue at a lower revision.
+	if offer.Restored && db.Snapshot.Bump > 0 {
+		c.log.Info("--bump-revision is not needed, because the conversion itself skips all revisions that clients may have seen")
+		db.Snapshot.DropBump()
+	}
 	offer.Name = rc.Name
 	offer.Address = rc.Nodes[0].LogAddress()
 	offer.Disabled = c.disabled
 	state, err := recovery.BeginConversion(c.home, offer, recovery.RestoreOptions{
-		Backup: recovery.FromKeySpace(db, core.WallTimeOf(db.Info.ModTime())), Files: files, ClusterID: c.cfg.ClusterID,
+		Backup: recovery.FromKeySpace(db), Files: files, ClusterID: c.cfg.ClusterID,
 		Store: datafile.RecoveryOptions(c.app, c.cfg), Progress: progress,
 	})
 	if err != nil {
@@ -133,17 +138,25 @@ func (c *conversion) exchange(ctx context.Context, state *recovery.Conversion, r
 			c.log.Info("starting in the converted cluster. etcd's files are kept in " + recovery.DisabledEtcdDir)
 			return nil
 		}
-		c.reportStep(describeWait(verdict))
+		c.reportStep(describeWait(verdict, state.Offer.Restored))
 	}
 	return ctx.Err()
 }
 
-func describeWait(v recovery.Verdict) string {
+func describeWait(v recovery.Verdict, restored bool) string {
 	if len(v.Missing) == 0 {
 		return "waiting for " + v.Founder + ", whose database was chosen"
 	}
-	return "waiting until all members run Arakoon on their etcd directories. Missing: " +
-		describePeers(v.Missing, "it runs without etcd's data") + ". If a member is lost, see docs/guides/etcd-binary.md"
+	missing := describePeers(v.Missing, "it runs without etcd's data")
+	if !v.Missing[0].IsMember {
+		return "looking for the nodes that --initial-cluster lists and the restored directory does not: " + missing
+	}
+	next := "If a member is lost, go back to etcd as in docs/guides/etcd-binary.md, and remove or replace it there"
+	if restored {
+		next = "If a machine is not available, restore the snapshot again with an --initial-cluster that lists only the " +
+			"others, and add that member later"
+	}
+	return "waiting until all members run Arakoon on their etcd directories. Missing: " + missing + ". " + next
 }
 
 func (c *conversion) reportStep(state string) { c.report("converting etcd's data: " + state) }

@@ -42,8 +42,8 @@ func (s *settings) readEtcdDir(
 		return o, errors.New("etcd's log and database list different members. " +
 			"Next: restore the snapshot with etcdutl 3.5 or later. Otherwise " + recovery.RestartEtcd)
 	case self < 0:
-		return o, fmt.Errorf("etcd's database does not list this member, %x. Next: if it was removed, empty the directory. "+
-			"Otherwise %s", wal.Member, recovery.RestartEtcd)
+		return o, fmt.Errorf("etcd's database does not list this member, %x. Next: if it was removed, move the directory "+
+			"to a safe place. Otherwise %s", wal.Member, recovery.RestartEtcd)
 	}
 	o = recovery.Offer{
 		ID: wal.Member, Learner: contents.Members[self].Learner, Cluster: fmt.Sprint(wal.Cluster, contents.Members),
@@ -66,9 +66,13 @@ func (s *settings) useMembers(cfg *config.Config, members []etcdsnapshot.Member,
 	}
 	names := map[string]bool{}
 	for i, m := range members {
-		if names[m.Name] || !address.ValidNodeName(m.Name) {
-			s.err = cmp.Or(s.err, fmt.Errorf("etcd's member %x has never started, or its name %q is not valid and unique. "+
-				"Next: start etcd, and remove that member or restart it with another --name. %s", m.ID, m.Name, nameRule))
+		if m.Name == "" {
+			s.err = cmp.Or(s.err, fmt.Errorf("etcd's database has no name for member %x. Either etcd is older than 3.5.20 "+
+				"and has not stored it, or the member has never started. Next: update etcd to its latest patch release, and "+
+				"start it once on all members. Remove the member only if etcdctl member list then shows it as unstarted", m.ID))
+		} else if names[m.Name] || !address.ValidNodeName(m.Name) {
+			s.err = cmp.Or(s.err, fmt.Errorf("the name %q of etcd's member %x is not valid and unique. "+
+				"Next: start etcd, and restart that member with another --name. %s", m.Name, m.ID, nameRule))
 		}
 		names[m.Name] = true
 		n := config.Node{Name: m.Name, Learner: m.Learner}

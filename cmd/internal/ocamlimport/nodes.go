@@ -26,7 +26,7 @@ const unfinishedFile = "IMPORTING"
 // CheckFinished returns an error if the node's home directory contains an incomplete import.
 func CheckFinished(home string) error {
 	if _, err := os.Stat(filepath.Join(home, unfinishedFile)); err == nil {
-		return fmt.Errorf("an import into %s has not finished (%s exists): wait for it to finish, run arakoon cluster import again, or empty the directories of all nodes", home, unfinishedFile)
+		return fmt.Errorf("an import into %s has not finished (%s exists): wait for it to finish, run arakoon cluster import again, or move the files of all nodes away", home, unfinishedFile)
 	}
 	return nil
 }

@@ -85,7 +85,8 @@ status 9 if the backup is damaged.`,
   arakoon restore --to-time 2026-03-01T14:05:00Z --replace
   arakoon restore /backup/ricky.db --replace --admin admin
   arakoon restore etcd-snapshot.db --admin admin`,
-		Args: cobra.MaximumNArgs(1),
+		Args:        cobra.MaximumNArgs(1),
+		Annotations: map[string]string{term.ForOutage: ""},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("admin") && f.admin == "" || len(args) == 1 && args[0] == "" {
 				return term.UsageErrorf("SOURCE and --admin must not be empty")
@@ -214,8 +215,7 @@ func (r *restoreRun) locate(dirs *offline.Directories, target archive.Target) (*
 		return recovery.FromCatalog(r.source.Catalog, target)
 	}
 	if e := r.source.Etcd; e != nil {
-		return recovery.FromKeySpace(e, core.WallTimeOf(e.Info.ModTime())),
-			r.flags.checkEtcdSnapshotFlags(r.source.Location)
+		return recovery.FromKeySpace(e), r.flags.checkEtcdSnapshotFlags(r.source.Location)
 	}
 	file, err := dirs.File(r.source.Location)
 	if err != nil {
@@ -242,7 +242,7 @@ func (r *restoreRun) consultDestination(ctx context.Context) (release func()) {
 	if destination.IsFile || !r.backup.Consult(destination.Catalog) {
 		r.destinationWarning = fmt.Sprintf("backup_destination (%s) holds no archive of this cluster, %s", location, consequence)
 	} else if later, found := r.backup.LaterPoint(); found {
-		r.destinationWarning = fmt.Sprintf("the archive %s holds a later point than %s: %v. Next: to use that point, empty the directories of %s and run arakoon restore --replace without SOURCE",
+		r.destinationWarning = fmt.Sprintf("the archive %s holds a later point than %s: %v. Next: to use that point, move the files of %s away and run arakoon restore --replace without SOURCE",
 			location, r.source.Location, later, r.node.Name)
 	}
 	return destination.Close

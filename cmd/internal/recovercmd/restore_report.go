@@ -39,14 +39,14 @@ func (r *restoreRun) warnings() []string {
 	if own := r.clientName(); r.flags.admin != "" && r.result.FirstAdmin != "" && own != "" && own != r.flags.admin {
 		warnings = append(warnings, fmt.Sprintf("the admin is %s, but %s is issued to %s, "+
 			"so commands with this configuration will be denied unless the backup has that user. "+
-			"Next: use a certificate with the name %[1]s, or empty the directories and restore again with --admin %[3]s", r.flags.admin, r.cfg.TLS.Cert, own))
+			"Next: use a certificate with the name %[1]s, or move the restored files away and restore again with --admin %[3]s", r.flags.admin, r.cfg.TLS.Cert, own))
 	}
 	if admin := r.flags.admin; r.result.Unpinned {
 		warnings = append(warnings, fmt.Sprintf("all revoked certificates of %s are valid again. "+
 			"Next, before clients can reach the cluster: arakoon user cert %[1]s", admin))
 	} else if admin := r.result.PinnedAdmin; admin != "" {
 		warnings = append(warnings, fmt.Sprintf("the cluster accepts only the key that %s had at the restored point. "+
-			"Next, if you have replaced it since: empty the directories and restore again with --admin %[1]s", admin))
+			"Next, if you have replaced it since: move the restored files away and restore again with --admin %[1]s", admin))
 	}
 	if r.destinationWarning != "" {
 		warnings = append(warnings, r.destinationWarning)
@@ -54,7 +54,7 @@ func (r *restoreRun) warnings() []string {
 	switch c := r.result.Contents; {
 	case !c.Enforced && r.result.EnforcedLater:
 		warnings = append(warnings, "access control was turned on after the restored point, but is OFF in the new cluster. "+
-			"Next: before clients can reach the cluster, turn it on again, or empty the directories and restore a later point")
+			"Next: before clients can reach the cluster, turn it on again, or move the restored files away and restore a later point")
 	case !c.Enforced && c.Users > 0:
 		warnings = append(warnings, "the backup has users, but access control is OFF, so every client has full access. "+
 			"Next, to enforce the users: etcdctl auth enable")
@@ -77,10 +77,10 @@ func (r *restoreRun) etcdSnapshotWarnings() []string {
 	if e.IsFromArakoon() && r.result.Contents.Users == 0 && !r.flags.noUsers {
 		warnings = append(warnings, "the new cluster has NO USERS, so every client that can connect may read and write all keys. "+
 			"Earlier versions of Arakoon did not save their users in a snapshot. Next: before clients can reach the cluster, "+
-			"create the users with arakoon user add, or empty the directories and restore again with TLS and --admin NAME")
+			"create the users with arakoon user add, or move the restored files away and restore again with TLS and --admin NAME")
 	}
-	// The file records no time, and a copy of it has a later modification time.
-	if r.result.Contents.AheadOfClock {
+	// etcd's files record no time, and a copy has a later modification time.
+	if r.result.Contents.AheadOfClock && !e.HasTime() {
 		warnings = append(warnings, "the snapshot's revision is ahead of the clock, so this restore depends on the file's modification time. Another restore from a copy with a later time could continue below this one, "+
 			"and running watches would then miss updates. Next: copy the file only with cp -p or scp -p. Otherwise restart all clients if you restore it again")
 	}
@@ -232,7 +232,7 @@ func (r *restoreRun) nextSteps() (steps []string) {
 	if len(g.Returning) > 0 {
 		steps = append(steps, fmt.Sprintf("Start %s with empty directories. They copy the data and become voters by themselves. Until then %s holds the only copy.", strings.Join(g.Returning, ", "), r.node.Name))
 		steps = append(steps, fmt.Sprintf("Do NOT run arakoon restore for %s. Each run creates a separate cluster. "+
-			"If you have already done so, empty their directories.", strings.Join(g.Returning, ", ")))
+			"If you have already done so, move their files to a safe place.", strings.Join(g.Returning, ", ")))
 	}
 	steps = append(steps, awaitedLines(g)...)
 	if len(r.result.Revocations.Changes) > 0 {

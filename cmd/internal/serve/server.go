@@ -313,7 +313,7 @@ func serve(a *term.App, r *runningNode, signals <-chan os.Signal) error {
 		case <-removed:
 			stopping()
 			log.Warn("the member has been permanently removed from the cluster",
-				"next", "to use it again, empty its data directory and run etcdctl member add")
+				"next", "to use it again, move its data directory to a safe place and run etcdctl member add")
 			return stop(r.node.Stop, signals)
 		case <-r.node.Done():
 			stopping()

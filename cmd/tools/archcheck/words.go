@@ -15,6 +15,7 @@ var badWords = []struct {
 	{regexp.MustCompile(`\b(TO[D]O|FIX[M]E|XX[X])\b`), "finish the work or file an issue instead"},
 	{regexp.MustCompile(`(^|[\s"'(=])/(wor[k]|roo[t]|hom[e]/\w+|User[s]/\w+)/`), "this path is specific to one machine"},
 	{regexp.MustCompile(`\bInjected\(Bu[g]`), "injected bugs belong in the patches in sim/mutants, not in production code"},
+	{regexp.MustCompile(`(?i)\bempt[y] (the|this|that|its|their) (data )?director`), "advise moving the files away, because they may be the only copy"},
 	{regexp.MustCompile(`(?i)\bbash_job[s]\b`), "this path is specific to one machine"},
 }
 

@@ -462,7 +462,7 @@ func (n *Node) distrustsSuccessor() bool {
 	})
 }
 
-// wipeObsolete lets the operator empty the directories of the old members that must not do so
+// wipeObsolete lets the operator move away the files of the old members that must not do so
 // themselves, once they have reported that they keep their files.
 func (w *World) wipeObsolete() {
 	for _, n := range w.Nodes {
