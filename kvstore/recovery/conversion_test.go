@@ -376,7 +376,7 @@ func TestConversion_RefusesWithoutAChange(t *testing.T) {
 		{"etcd runs", func(p *Peer) { *p = Peer{Name: p.Name, EtcdServer: "3.5.0"} }, false, "b runs etcd"},
 		{"a cluster runs", func(p *Peer) { p.ClusterID = "x" }, false, "b already runs"},
 		{"a cluster runs at a URL in the flags", func(p *Peer) { *p = Peer{Name: "z", ClusterID: "x"} }, false, "remove it from"},
-		{"a conversion runs at a URL in the flags", func(p *Peer) { p.IsMember = false }, false, "remove it from"},
+		{"accepted: a removed member in the flags converts too", func(p *Peer) { p.IsMember = false }, false, ""},
 		{"other members", func(p *Peer) { p.Offer.Cluster = "d" }, false, "lists other members"},
 		{"another member at the URL", func(p *Peer) { p.Offer.Name = "c" }, false, "lists other members"},
 		{"one member is restored", restored(true), false, "same snapshot"},
@@ -462,9 +462,12 @@ func TestConversion_RefusesEtcdDirectoryBesideTheFilesOfANode(t *testing.T) {
 
 func TestRefuseBesideEtcd_KeepsAnEmptyNodeAwayFromEtcdsData(t *testing.T) {
 	converting := Peer{Name: "b", Offer: &Offer{}}
-	require.ErrorContains(t, RefuseBesideEtcd([]Peer{converting, {Name: "c"}}), "member b is converting")
-	require.ErrorContains(t, RefuseBesideEtcd([]Peer{{Name: "b", EtcdServer: "3.5.0"}}), "member b runs etcd")
-	require.NoError(t, RefuseBesideEtcd([]Peer{converting, {Name: "c", ClusterID: "token"}}))
+	require.ErrorContains(t, RefuseBesideEtcd([]Peer{converting, {Name: "c"}}, true), "member b is converting")
+	require.ErrorContains(t, RefuseBesideEtcd([]Peer{{Name: "b", EtcdServer: "3.5.0"}}, true), "member b runs etcd")
+	require.NoError(t, RefuseBesideEtcd([]Peer{converting, {Name: "c", ClusterID: "token"}}, false))
+	restored := []Peer{{Name: "b", Offer: &Offer{Restored: true}}}
+	require.Error(t, RefuseBesideEtcd(restored, false))
+	require.NoError(t, RefuseBesideEtcd(restored, true))
 }
 
 // A full disk must not leave a directory in which etcd finds no "member", and therefore starts empty.

@@ -29,7 +29,12 @@ type Contents struct {
 }
 
 // ContentsOf summarizes a store that Rehearse has returned.
-func ContentsOf(store *kvstore.Store, now time.Time) (c Contents, err error) {
+func ContentsOf(store *kvstore.Store, now time.Time) (Contents, error) {
+	return contentsOf(store, false, now)
+}
+
+// contentsOf is like ContentsOf. fromKeySpace is true if the log time of the store is KeySpace.SavedAt.
+func contentsOf(store *kvstore.Store, fromKeySpace bool, now time.Time) (c Contents, err error) {
 	v := store.View().(*kvstore.View)
 	defer v.Release()
 	c.Users = v.Policy().Len()
@@ -40,7 +45,7 @@ func ContentsOf(store *kvstore.Store, now time.Time) (c Contents, err error) {
 	if r := v.MVCC(); r != nil {
 		c.MVCC, err = mvcc.ReadCounters(r)
 		old := c.MVCC.Revision
-		reached := reachedAt(old, old > c.MVCC.Compacted, store.LogState().Clock.Time, now)
+		reached := reachedAt(old, fromKeySpace || old > c.MVCC.Compacted, store.LogState().Clock.Time, now)
 		c.Revision, c.Repeatable = nextRevision(old, reached, now)
 		c.AheadOfClock = c.Revision > clockRevision(old, now)
 	}
@@ -54,13 +59,14 @@ type founding struct {
 	round  uint64       // highest round that the old cluster is known to have used
 	policy *auth.Policy // replaces the users of the store, unless it is nil
 	// revision is the lowest revision at which the MVCC store may continue.
-	revision int64
+	revision     int64
+	fromKeySpace bool // see contentsOf
 }
 
 // found creates the identity of the new cluster, records it in the intent, and durably binds the store
 // to it. The intent must already have its incarnation. found returns the contents of the store.
 func (in *intent) found(store *kvstore.Store, f founding, now time.Time, random func([]byte)) (Contents, error) {
-	contents, err := ContentsOf(store, now)
+	contents, err := contentsOf(store, f.fromKeySpace, now)
 	if err != nil {
 		return contents, err
 	}

@@ -86,6 +86,16 @@ func TestKeySpace_RoundTripsAddLittleToTheRevision(t *testing.T) {
 	require.Less(t, revision, revisionAt(now)+100*3*bump)
 }
 
+func TestKeySpace_ALaterRestoreContinuesHigherEvenOnceTheClockHasPassedItsRevision(t *testing.T) {
+	keys := listedKeys{revision: revisionAt(migrationTime.Add(time.Hour)), saved: core.WallTimeOf(migrationTime)}
+	previous := keys.revision
+	for _, age := range []time.Duration{time.Second, 59 * time.Minute, 61 * time.Minute} {
+		_, r := restored(t, FromKeySpace(keys), migrationTime.Add(age), false)
+		require.Greater(t, r.Contents.Revision, previous, age)
+		previous = r.Contents.Revision
+	}
+}
+
 func TestKeySpace_KeepsItsUsersAndAddsAnAdminBesideThem(t *testing.T) {
 	var off *auth.Policy
 	for _, call := range []command.AuthCall{{Op: command.UserAdd, User: "app"}, {Op: command.UserAdd, User: "root"},

@@ -69,10 +69,11 @@ func refuseEtcdPeers(peers []Peer) error {
 }
 
 // RefuseBesideEtcd returns an error if the peers of an empty node hold etcd's data, beside which the node must not
-// bootstrap an empty cluster.
-func RefuseBesideEtcd(peers []Peer) error {
+// bootstrap an empty cluster. A node that only joins may wait for a restored peer, which can add it later.
+func RefuseBesideEtcd(peers []Peer, onlyJoins bool) error {
 	converted := slices.ContainsFunc(peers, func(p Peer) bool { return p.ClusterID != "" })
-	if i := slices.IndexFunc(peers, func(p Peer) bool { return p.Offer != nil }); i >= 0 && !converted {
+	converts := func(p Peer) bool { return p.Offer != nil && (!onlyJoins || !p.Offer.Restored) }
+	if i := slices.IndexFunc(peers, converts); i >= 0 && !converted {
 		return fmt.Errorf("member %s is converting etcd's data, but this directory is empty. Next: check that its disk "+
 			"is mounted. If the data is lost, go back to etcd as in docs/guides/etcd-binary.md, and replace this member",
 			peers[i].Name)
@@ -115,12 +116,15 @@ func collectOffers(own Offer, peers []Peer) (offers []Offer, missing []Peer, err
 // joinInstead is the next step for a directory that is left over beside a running cluster.
 const joinInstead = "move this directory to a safe place, and start the node with --initial-cluster-state existing"
 
-// refuseOutsider returns an error if a peer that only the flags list has data. Either the flags are outdated, which
-// etcd does not notice, or the operator expects one cluster and would get two that both accept updates.
+// refuseOutsider returns an error if a peer that only the flags list has a cluster. Either the flags are outdated,
+// which etcd does not notice, or the operator expects one cluster and would get two that both accept updates.
+//
+// An offer counts only beside a restored directory. Otherwise it may come from a removed member that was started too.
 func refuseOutsider(own Offer, p Peer) error {
 	const correctFlag = "remove it from --initial-cluster"
+	separateRestore := p.Offer != nil && own.Restored && !own.Disabled
 	switch {
-	case p.ClusterID == "" && p.Offer == nil:
+	case p.ClusterID == "" && !separateRestore:
 		return nil
 	case own.Restored:
 		return fmt.Errorf("this directory was restored as a cluster without %s, which --initial-cluster lists and which "+

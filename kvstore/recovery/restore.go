@@ -415,6 +415,7 @@ func (r *Restore) founding(now time.Time) (f founding, err error) {
 			f.revision = max(f.revision, revision)
 		}
 	}
+	f.fromKeySpace = o.Backup.keySpace != nil
 	f.policy, err = r.firstPolicy(r.store.Policy())
 	return f, err
 }

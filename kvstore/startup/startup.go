@@ -166,7 +166,7 @@ func decideLikeEtcd(c Config, d Directory, peers []recovery.Peer, decision Decis
 // decideForEmptyNode joins the first responding cluster that has a place for the node. If there is none, it returns
 // the first refusal, so one address that leads to another cluster does not keep the node from its own.
 func decideForEmptyNode(c Config, peers []recovery.Peer, decision Decision) (_ Decision, refusal error) {
-	if err := recovery.RefuseBesideEtcd(peers); err != nil {
+	if err := recovery.RefuseBesideEtcd(peers, c.Existing); err != nil {
 		return decision, err
 	}
 	for _, p := range peers {

@@ -74,9 +74,8 @@ func readError(err error) error {
 // Contents describes a snapshot or a bare database.
 type Contents struct {
 	Revision int64
-	// Bump is the part of Revision that "etcdutl snapshot restore --bump-revision" has added, or 0 if a change follows it.
-	Bump int64
-	// SavedAt is the time at which a Writer saved the key space, without Bump. It is zero if etcd has changed the keys.
+	// SavedAt is the time at which a Writer saved the key space. It is zero if etcd has saved or changed the keys, but
+	// survives "etcdutl snapshot restore", even with --bump-revision.
 	SavedAt time.Time
 	Keys    int64 // number of keys that exist at Revision
 	Bytes   int64 // total size of these keys and their values
@@ -149,6 +148,7 @@ type Snapshot struct {
 	leases     map[int64]leaseUse
 	batchBytes int
 	bare       bool
+	lastChange int64 // Revision without the bumps that follow the last change
 }
 
 // leaseUse counts the keys that are attached to a lease, and their bytes.
@@ -313,7 +313,7 @@ func (s *Snapshot) countKeys() error {
 		return nil
 	})
 	s.Revision = max(1, history.last)
-	s.Bump = history.last - history.beforeBump
+	s.lastChange = max(1, history.beforeBump)
 	s.History = history.changes - s.Keys
 	return err
 }
@@ -333,7 +333,7 @@ func (s *Snapshot) readCompaction() error {
 		p, err := decodePosition(value)
 		if p.revision > s.Revision {
 			s.Revision = p.revision
-			s.Bump = 0
+			s.lastChange = p.revision
 		}
 		return err
 	})
@@ -345,17 +345,11 @@ func (s *Snapshot) readSavedAt() error {
 			return nil
 		}
 		value, err := s.db.readSmall(e)
-		if err == nil && int64(binary.BigEndian.Uint64(value)) == s.Revision-s.Bump {
+		if err == nil && int64(binary.BigEndian.Uint64(value)) == s.lastChange {
 			s.SavedAt = time.UnixMilli(int64(binary.BigEndian.Uint64(value[8:])))
 		}
 		return err
 	})
-}
-
-// DropBump subtracts Bump from Revision, also for Save.
-func (s *Snapshot) DropBump() {
-	s.Revision = max(1, s.Revision-s.Bump)
-	s.Bump = 0
 }
 
 func (s *Snapshot) readApplied() error {

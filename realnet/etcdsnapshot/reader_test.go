@@ -198,26 +198,24 @@ func TestBatch_StaysWithinItsBudget(t *testing.T) {
 	}
 }
 
-func TestRead_ReportsABumpAndTheTimeUntilEtcdChangesTheKeys(t *testing.T) {
+func TestRead_ReportsTheTimeUntilEtcdChangesTheKeys(t *testing.T) {
 	bump := func(d draft) { d[bucketKey][string(position{revision: 50}.encode())] = []byte{} }
 	saved := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, 5), uint64(testSavedAt.UnixMilli()))
 	for name, c := range map[string]struct {
 		edit    func(draft)
-		bump    int64
 		savedAt time.Time
 	}{
-		"unchanged":          {func(draft) {}, 0, testSavedAt},
-		"bumped":             {bump, 45, testSavedAt},
-		"changed":            {func(d draft) { d.delete(6, 0, "a") }, 0, time.Time{}},
-		"changed and bumped": {func(d draft) { d.delete(6, 0, "a"); bump(d) }, 44, time.Time{}},
-		"bumped and changed": {func(d draft) { bump(d); d.delete(51, 0, "a") }, 0, time.Time{}},
+		"unchanged":          {func(draft) {}, testSavedAt},
+		"bumped":             {bump, testSavedAt},
+		"changed":            {func(d draft) { d.delete(6, 0, "a") }, time.Time{}},
+		"changed and bumped": {func(d draft) { d.delete(6, 0, "a"); bump(d) }, time.Time{}},
+		"bumped and changed": {func(d draft) { bump(d); d.delete(51, 0, "a") }, time.Time{}},
 	} {
 		d := newDraft()
 		d.put(0, firstVersion("a", 5))
 		d[bucketMeta][metaSaved] = saved
 		c.edit(d)
 		contents, _ := readAndExport(t, withChecksum(d.database(t)))
-		require.Equal(t, c.bump, contents.Bump, name)
 		require.Equal(t, c.savedAt, contents.SavedAt, name)
 	}
 }

@@ -368,3 +368,11 @@ func TestASecondRestoreWithABumpContinuesAtAHigherRevision(t *testing.T) {
 		previous = response.Header.Revision
 	}
 }
+
+func TestConversionAcceptsFlagsThatListAMemberUnderAFormerName(t *testing.T) {
+	s := stoppedSite(t, etcdcluster.Current, 3)
+	for _, m := range s.members[:2] {
+		m.set(fmt.Sprintf("INITIAL_CLUSTER=m0=%s,m1=%s,former=%s", s.members[0].peers, s.members[1].peers, s.members[2].peers))
+	}
+	s.convert()
+}

@@ -99,13 +99,11 @@ func (e *EtcdSnapshot) Check(progress recovery.Progress) (bytes int64, policy *a
 	return e.Snapshot.Bytes + (e.Snapshot.Keys+e.Snapshot.Leases)*storedEntryOverhead, e.Snapshot.Policy, nil
 }
 
-// HasTime reports whether the snapshot records a time at which the key space had its revision.
-func (e *EtcdSnapshot) HasTime() bool { return !e.Snapshot.SavedAt.IsZero() && e.Snapshot.Bump == 0 }
-
 // SavedAt implements recovery.KeySpace. It returns the file's modification time, unless the snapshot records an earlier one.
 func (e *EtcdSnapshot) SavedAt() core.WallTime {
-	if e.HasTime() && e.Snapshot.SavedAt.Before(e.Info.ModTime()) {
-		return core.WallTimeOf(e.Snapshot.SavedAt)
+	saved := e.Snapshot.SavedAt
+	if !saved.IsZero() && saved.Before(e.Info.ModTime()) {
+		return core.WallTimeOf(saved)
 	}
 	return core.WallTimeOf(e.Info.ModTime())
 }

@@ -49,7 +49,7 @@ const (
 	// than members.SurveyTimeout, so that a slow login does not make a healthy node appear to be down.
 	loginGracePeriod = 500 * time.Millisecond
 	// outageGracePeriod is how long a command for an outage waits for a login with a master. It is also how long that
-	// command waits for the other nodes once one has accepted a local login.
+	// command waits for the other nodes once one has responded to a local login.
 	outageGracePeriod = 2 * time.Second
 )
 
@@ -174,7 +174,10 @@ func (l *login) logInLocally() error {
 		attempts.Go(func() {
 			var result string
 			result, failures[i] = l.authenticate(ctx, address, token)
-			if result == token && !accepted.Swap(true) {
+			if result == token {
+				accepted.Store(true)
+			}
+			if failures[i] == nil || isRefusal(failures[i]) {
 				time.AfterFunc(outageGracePeriod, cancel)
 			}
 		})
@@ -191,8 +194,8 @@ func (l *login) logInLocally() error {
 // isRefusal reports whether a login has failed although the node has responded.
 func isRefusal(err error) bool {
 	dial, isNetwork := errors.AsType[*net.OpError](err)
-	unreachable := isNetwork && dial.Op == "dial" || errors.Is(err, context.DeadlineExceeded)
-	return err != nil && !unreachable
+	abandoned := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)
+	return err != nil && !abandoned && (!isNetwork || dial.Op != "dial")
 }
 
 // authenticate logs in at one address, and returns the token, which is empty while access control is off. The login is

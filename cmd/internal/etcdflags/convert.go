@@ -15,6 +15,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/internal/term"
 	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/kvstore/recovery"
+	"github.com/openvstorage/arakoon-go/realnet/address"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 	"github.com/openvstorage/arakoon-go/realnet/server"
@@ -83,12 +84,6 @@ func (c *conversion) run(ctx context.Context) error {
 	for _, text := range db.Warnings() {
 		c.log.Warn(text)
 	}
-	// No client has seen the bumped revision of a directory that has never had a leader. The bump would put the cluster
-	// ahead of the clock, and a second restore could then continue at a lower revision.
-	if offer.Restored && db.Snapshot.Bump > 0 {
-		c.log.Info("--bump-revision is not needed, because the conversion itself skips all revisions that clients may have seen")
-		db.Snapshot.DropBump()
-	}
 	offer.Name = rc.Name
 	offer.Address = rc.Nodes[0].LogAddress()
 	offer.Disabled = c.disabled
@@ -118,7 +113,11 @@ func (c *conversion) exchange(ctx context.Context, state *recovery.Conversion, r
 	}
 	defer stop()
 	members := rc.Nodes[1:]
-	others := slices.DeleteFunc(inFlags, func(n peer.Node) bool { return members.Find(n.Name) != nil })
+	others := slices.DeleteFunc(inFlags, func(n peer.Node) bool {
+		// The flags may list a member under a former name.
+		hasSameURL := func(m peer.Node) bool { return address.SameResolvedEndpoint(m.LogAddress(), n.LogAddress()) }
+		return members.Find(n.Name) != nil || slices.ContainsFunc(rc.Nodes, hasSameURL)
+	})
 	for ; ctx.Err() == nil; time.Sleep(probeInterval) {
 		peers := prober.Ask(ctx, slices.Concat(members, others))
 		for i := range members {

@@ -80,7 +80,7 @@ func (r *restoreRun) etcdSnapshotWarnings() []string {
 			"create the users with arakoon user add, or move the restored files away and restore again with TLS and --admin NAME")
 	}
 	// etcd's files record no time, and a copy has a later modification time.
-	if r.result.Contents.AheadOfClock && !e.HasTime() {
+	if r.result.Contents.AheadOfClock && e.Snapshot.SavedAt.IsZero() {
 		warnings = append(warnings, "the snapshot's revision is ahead of the clock, so this restore depends on the file's modification time. Another restore from a copy with a later time could continue below this one, "+
 			"and running watches would then miss updates. Next: copy the file only with cp -p or scp -p. Otherwise restart all clients if you restore it again")
 	}

@@ -41,6 +41,7 @@ var (
 	errNoIdentity   = errors.New("authentication required: use a certificate signed by the cluster's CA, or a token. Next: arakoon tls issue NAME, or arakoon user token NAME")
 	errUnknownToken = errors.New("the token does not belong to any user. Next: arakoon user token NAME")
 	errLocalLogin   = errors.New("a login without a master gives no access to keys. Next: repeat the command once the cluster has a master")
+	errNoLocalLogin = errors.New("without a master, each node must verify the password itself, and this one has not. Next: list it in --endpoints, and repeat the command")
 )
 
 // outagePaths lists the requests for which a local login identifies its user. See auth.LocalLogins.
@@ -49,12 +50,15 @@ var outagePaths = []string{"/", "/statusz", "/serve-alone", "/acknowledge"}
 // identify returns the caller's user name. A token takes precedence over the client certificate. If
 // authentication fails, identify returns command.Anonymous and an error.
 func (s *Server) identify(r *http.Request) (string, error) {
-	if token, sent := tokenOf(r); sent {
-		user, _ := s.cfg.Tokens.Identify(s.backend.Policy(), token)
-		if auth.IsLocalToken(token) && slices.Contains(outagePaths, r.URL.Path) {
-			user = s.cfg.Tokens.IdentifyLocal(s.backend.Policy(), token)
+	token, sent := tokenOf(r)
+	if auth.IsLocalToken(token) && slices.Contains(outagePaths, r.URL.Path) {
+		if user := s.cfg.Tokens.IdentifyLocal(s.backend.Policy(), token); user != "" {
+			return user, nil
 		}
-		if user != "" {
+		return command.Anonymous, errNoLocalLogin
+	}
+	if sent {
+		if user, _ := s.cfg.Tokens.Identify(s.backend.Policy(), token); user != "" {
 			return user, nil
 		}
 		return command.Anonymous, errUnknownToken
