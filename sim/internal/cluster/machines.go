@@ -147,7 +147,9 @@ func (w *World) assistMachines() {
 			continue
 		}
 		_, moves := config.MachineAt(place.Address)
-		needsAddress := place.Name == "" || w.Opts.EtcdFlags && !n.hasRecordedDisk()
+		// The cluster may have recorded a disk that has not stored the genesis, and that therefore starts as an empty one.
+		provesIdentity := n.hasRecordedDisk() && n.Ledger.Genesis != nil
+		needsAddress := place.Name == "" || w.Opts.EtcdFlags && !provesIdentity
 		switch {
 		case n.Off && place.Name == "", n.mustMoveTo(place):
 			n.startAtPlace()
