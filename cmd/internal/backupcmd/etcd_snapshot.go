@@ -1,6 +1,7 @@
 package backupcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -99,13 +100,9 @@ func (e *EtcdSnapshot) Check(progress recovery.Progress) (bytes int64, policy *a
 	return e.Snapshot.Bytes + (e.Snapshot.Keys+e.Snapshot.Leases)*storedEntryOverhead, e.Snapshot.Policy, nil
 }
 
-// SavedAt implements recovery.KeySpace. It returns the file's modification time, unless the snapshot records an earlier one.
+// SavedAt implements recovery.KeySpace. It returns the file's modification time if the snapshot records none.
 func (e *EtcdSnapshot) SavedAt() core.WallTime {
-	saved := e.Snapshot.SavedAt
-	if !saved.IsZero() && saved.Before(e.Info.ModTime()) {
-		return core.WallTimeOf(saved)
-	}
-	return core.WallTimeOf(e.Info.ModTime())
+	return core.WallTimeOf(cmp.Or(e.Snapshot.SavedAt, e.Info.ModTime()))
 }
 
 // Save implements recovery.KeySpace.
