@@ -100,6 +100,13 @@ var transferCases = []oracle.Case{
 		first, second := a.NextTimeout(7, core.Time(period), period, 0), a.NextTimeout(7, core.Time(period+fifth), period, 0)
 		return oracle.FirstOf(checkRetryTimer(0, fifth, first), checkRetryTimer(0, oracle.Pick(flawed, 3*fifth, 2*fifth), second))
 	}},
+	{Flaw: "a new transfer from the same peer begins with a long timeout", Run: func(flawed bool) *oracle.Violation {
+		const period, fifth = 2 * time.Second, 400 * time.Millisecond
+		var a pendingChunk
+		a.NextTimeout(7, core.Time(period), period, 0)
+		a.NoteFailures(1)
+		return checkRetryTimer(0, oracle.Pick(flawed, 2*fifth, fifth), a.NextTimeout(7, core.Time(period+fifth), period, 0))
+	}},
 	{Flaw: "a node whose log has all it needs waits for a snapshot", Run: func(flawed bool) *oracle.Violation {
 		s := replica.Status{Rebuilding: true, Applied: 9}
 		s.Log.Base = oracle.Pick[core.Instance](flawed, 10, 11)

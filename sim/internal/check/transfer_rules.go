@@ -88,7 +88,17 @@ type pendingChunk struct {
 	Since       core.Time
 	snapshot    core.Instance // instance of the requested snapshot, or 0 for the newest
 	retries     int           // number of times that the request has been retried
+	failures    int           // InstallStatus.Failures at the last request
 	LastLatency time.Duration // time that the previous chunk took to arrive
+}
+
+// NoteFailures restarts the count of retries if the process has abandoned a transfer since its last request. It can
+// begin the next one with the same peer in the same iteration, for example when it moves a diverged store aside.
+func (a *pendingChunk) NoteFailures(failures int) {
+	if failures > a.failures {
+		a.Since = 0
+	}
+	a.failures = failures
 }
 
 // NextTimeout records a chunk request and returns how long the process may wait before retrying.
