@@ -116,6 +116,10 @@ func TestStoreOfPreviousReleaseIsUpgraded(t *testing.T) {
 // replace deletes the files of a node, and waits until it has installed a snapshot and votes again.
 func (s *oldStore) replace(t *testing.T, node string) {
 	t.Helper()
+	for _, peer := range s.Names() {
+		// The node would otherwise catch up from the log.
+		s.WaitForStatus(peer, "to delete the start of its log", func(p admin.StatusPage) bool { return p.Log.First > 1 })
+	}
 	wipe(t, s.Cluster, node)
 	s.StartNodes(node)
 	s.WaitForStatus(node, "to install a snapshot and vote", func(p admin.StatusPage) bool {

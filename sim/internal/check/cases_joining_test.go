@@ -156,7 +156,17 @@ var keptUpdateCases = []oracle.Case{
 		attempts := []*cluster.Attempt{{Request: callFor(core.MemberOpMove, 11), Name: "n1"}}
 		update := stepTo(moveN1)
 		undo := &oracle.MembershipStep{Old: update.Next, Next: update.Old}
-		return oracle.FirstOf(u.check(update, "n1", "old", attempts),
-			u.check(undo, "n1", oracle.Pick(flawed, "old", "third"), attempts))
+		return oracle.FirstOf(u.check(update, "n1", []string{"old"}, attempts),
+			u.check(undo, "n1", []string{"old", oracle.Pick(flawed, "old", "third")}, attempts))
+	}},
+	{Flaw: "an update is undone, and no delayed report can explain it", Run: func(flawed bool) *oracle.Violation {
+		var u addressUpdate
+		attempts := []*cluster.Attempt{{Request: callFor(core.MemberOpMove, 11), Name: "n1"}}
+		update := stepTo(moveN1)
+		moved := update.Next.Find("n1")
+		moved.Former = ""
+		undo := &oracle.MembershipStep{Old: update.Next, Next: update.Old}
+		advertised := []string{oracle.Pick(flawed, "third", moved.Address), "old"}
+		return oracle.FirstOf(u.check(update, "n1", advertised, attempts), u.check(undo, "n1", advertised, attempts))
 	}},
 }

@@ -20,6 +20,8 @@ type requestState struct {
 	// updates holds, for each node, the change of address that an operator has made and the machine has not
 	// followed yet.
 	updates [config.MaxNodes]addressUpdate
+	// advertised holds, for each node, the addresses that its machine has had.
+	advertised [config.MaxNodes][]string
 }
 
 // addressUpdate is an address that the operator has recorded for the member with the given listed ID.
@@ -46,8 +48,9 @@ func (c *Checker) checkMemberships() {
 			w.Report(checkRefusals(&step, w.Nemesis.Attempts))
 		}
 		for _, n := range c.nodes {
-			advertised := w.Opts.Address(n.Seat, n.OwnMoves())
-			w.Report(c.requests.updates[n.Seat].check(&step, n.Name(), advertised, w.Nemesis.Attempts))
+			advertised := &c.requests.advertised[n.Seat]
+			*advertised = slices.Compact(append(*advertised, w.Opts.Address(n.Seat, n.OwnMoves())))
+			w.Report(c.requests.updates[n.Seat].check(&step, n.Name(), *advertised, w.Nemesis.Attempts))
 			w.Report(n.checkNotRecorded(&step))
 		}
 	}
@@ -100,12 +103,12 @@ func performs(step *oracle.MembershipStep, a *cluster.Attempt) bool {
 	}
 }
 
-// check checks that a member which stays at its former address does not undo an update. advertised is the address
-// of its machine.
+// check checks that a member which stays at its former address does not undo an update. advertised lists the
+// addresses that its machine has had, of which the last is the current one.
 //
 // Any other address ends the check for that update. The cluster must take it for a later move, even if it comes from a
 // delayed message, or from a move before the update that the cluster had not heard of.
-func (u *addressUpdate) check(step *oracle.MembershipStep, name, advertised string,
+func (u *addressUpdate) check(step *oracle.MembershipStep, name string, advertised []string,
 	attempts []*cluster.Attempt) *oracle.Violation {
 	member := step.Next.Find(name)
 	if added := &step.Next.Change.Added; added.Name == name {
@@ -116,11 +119,14 @@ func (u *addressUpdate) check(step *oracle.MembershipStep, name, advertised stri
 	})
 	switch {
 	case member == nil:
+	case requested && member.Former == "" && slices.Contains(advertised, member.Address):
+		// A report of the member explains the step as well as a request whose outcome the operator never learned.
+		*u = addressUpdate{}
 	case requested:
 		before := step.Old.Find(name)
 		*u = addressUpdate{id: member.ListedID(), address: member.Address, former: cmp.Or(before.Former, before.Address)}
 	case u.id != member.ListedID() || member.Address == u.address:
-	case member.Address == u.former && advertised == u.former:
+	case member.Address == u.former && advertised[len(advertised)-1] == u.former:
 		return oracle.Violated("update-is-kept",
 			"instance %d gives %s the address %s, although an operator has recorded %s and the machine has not moved since",
 			step.Next.Instance, name, member.Address, u.address)
