@@ -93,6 +93,9 @@ type Record struct {
 	Observations []*history.Call
 	// Losses holds the times at which a node may have lost a part of the state that it had applied.
 	Losses []int64
+	// MemberIDs holds the names of the nodes by the IDs that they have had when the cluster was settled. A node that is
+	// added again gets a new ID.
+	MemberIDs map[uint64]string
 	// Faults holds the IDs of the random faults that were chosen, for Options.Only.
 	Faults    []string
 	Elections int

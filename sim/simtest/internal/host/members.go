@@ -11,8 +11,19 @@ import (
 // Unsettled returns "" if every node runs, votes and has the same membership. Otherwise it describes
 // a node that does not.
 func (c *Cluster) Unsettled() (reason string) {
-	c.act(func() { reason = c.unsettled() })
+	c.act(func() {
+		if reason = c.unsettled(); reason == "" {
+			c.noteMemberIDs()
+		}
+	})
 	return reason
+}
+
+// noteMemberIDs requires that the cluster is settled.
+func (c *Cluster) noteMemberIDs() {
+	for _, n := range c.nodes {
+		c.record.MemberIDs[n.server().Status().Members.ListedIDOf(n.name)] = n.name
+	}
 }
 
 func (c *Cluster) unsettled() string {
@@ -51,6 +62,7 @@ func (c *Cluster) replaceMember(d time.Duration, n *node) {
 	if !c.maySpareVoter() {
 		return
 	}
+	c.noteMemberIDs()
 	c.logFault("%s: removed from the cluster, to be added again with an empty disk", list([]*node{n}))
 	address := n.peer()
 	member := core.Member{Name: n.name, Address: address.LogAddress()}

@@ -20,7 +20,7 @@ import (
 // bubble's goroutines blocked forever.
 func Run(t *testing.T, opts Options, program func(*testing.T, *Cluster)) (*Cluster, *Record) {
 	defer steadyScheduler()()
-	c := &Cluster{opts: opts, record: Record{Log: history.NewLog(opts.Functions)}}
+	c := &Cluster{opts: opts, record: Record{Log: history.NewLog(opts.Functions), MemberIDs: map[uint64]string{}}}
 	c.abortReason = make(chan string)
 	c.never = make(chan struct{})
 	ended := make(chan struct{})

@@ -3,6 +3,7 @@ package wholeserver
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"path"
 	"slices"
@@ -143,6 +144,7 @@ type servedRevision struct{ revision, begin, end int64 }
 func (w *world) verify(r *host.Record) {
 	v := &verifier{world: w, Record: r, model: modelOf(r.Log), served: map[uint64][]servedRevision{}}
 	w.errors.add(r.Calls)
+	maps.Copy(w.members, r.MemberIDs)
 	for _, c := range r.Calls {
 		v.checkRefusal(c)
 		if c.Watch != nil {
@@ -265,12 +267,22 @@ func (v *verifier) checkRefusal(c *history.Call) {
 	})
 }
 
+// isNodeID reports whether a node may put id in a header. A node whose log does not list it uses the hash of its name.
+func (v *verifier) isNodeID(id uint64) bool {
+	for _, n := range v.nodes {
+		if id == core.NameID(n.Name) {
+			return true
+		}
+	}
+	return v.members[id] != ""
+}
+
 // checkExchange verifies all responses of a call of the etcd API.
 func (v *verifier) checkExchange(x *exchange) {
 	v.checkError(x)
 	for i, m := range x.received {
 		if h := headerOf(m.Message); h.GetMemberId() != 0 {
-			v.require(x, m, "the cluster has other IDs", h.ClusterId == v.clusterID && v.members[h.MemberId] != "")
+			v.require(x, m, "the cluster has other IDs", h.ClusterId == v.clusterID && v.isNodeID(h.MemberId))
 			v.require(x, m, "no node had that revision", h.Revision <= v.stateAt(m.at).revision())
 		}
 		v.checkResponse(x, i)
