@@ -101,7 +101,15 @@ func (d *Disk) Lock(dir string) (disk.Unlocker, error) {
 type unlocker struct{ f *os.File }
 
 // Unlock implements disk.Unlocker.
-func (u unlocker) Unlock() error { return u.f.Close() }
+func (u unlocker) Unlock() error { return Unlock(u.f) }
+
+// Unlock releases the advisory lock (flock) on f, if there is one, and closes f.
+//
+// Closing is not enough. A child process that another goroutine has just forked shares the descriptor until it
+// calls exec, and the next attempt to acquire the lock would fail during that time.
+func Unlock(f *os.File) error {
+	return errors.Join(unix.Flock(int(f.Fd()), unix.LOCK_UN), f.Close())
+}
 
 // Open implements disk.Disk.
 func (d *Disk) Open(p string) (disk.File, error) { return d.open(p, os.O_RDWR) }

@@ -127,3 +127,19 @@ func TestDirectReadsNeedNoAlignment(t *testing.T) {
 		require.Equal(t, n < r[1], errors.Is(err, io.EOF), r)
 	}
 }
+
+// A child process shares all descriptors of its parent between fork and exec. A program that embeds a node may
+// start one at any time, and the node locks its directory several times while it opens.
+func TestUnlockReleasesALockThatAChildProcessHasInherited(t *testing.T) {
+	d := open(t)
+	lock, err := d.Lock(".")
+	require.NoError(t, err)
+	inherited, err := syscall.Dup(int(lock.(unlocker).f.Fd()))
+	require.NoError(t, err)
+	defer func() { require.NoError(t, syscall.Close(inherited)) }()
+
+	require.NoError(t, lock.Unlock())
+	lock, err = d.Lock(".")
+	require.NoError(t, err)
+	require.NoError(t, lock.Unlock())
+}

@@ -18,6 +18,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/kvstore/recovery"
 	"github.com/openvstorage/arakoon-go/realnet/etcdsnapshot"
+	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 )
 
 // EtcdSnapshot is a file that "etcdctl snapshot save" has written. It implements recovery.KeySpace.
@@ -61,7 +62,7 @@ func OpenEtcdDatabase(path string) (*EtcdSnapshot, error) {
 }
 
 // Close closes the file.
-func (e *EtcdSnapshot) Close() { _ = e.file.Close() } // only read
+func (e *EtcdSnapshot) Close() { _ = osdisk.Unlock(e.file) } // only read
 
 // ReadAt implements io.ReaderAt.
 func (e *EtcdSnapshot) ReadAt(p []byte, offset int64) (int, error) {

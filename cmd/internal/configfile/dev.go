@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 	"github.com/openvstorage/arakoon-go/realnet/safepath"
 )
 
@@ -45,7 +46,7 @@ func RunningDev() string {
 	if err != nil {
 		return ""
 	}
-	defer func() { _ = f.Close() }() // also releases the lock
+	defer func() { _ = osdisk.Unlock(f) }() // nothing was written
 	if safepath.Check(f.Name()) != nil || unix.Flock(int(f.Fd()), unix.LOCK_SH|unix.LOCK_NB) != unix.EWOULDBLOCK {
 		return ""
 	}

@@ -5,6 +5,8 @@ import (
 	"os"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 )
 
 // Running reports whether a running node holds the lock on dir. It does not modify the directory
@@ -14,7 +16,7 @@ func Running(dir string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	defer func() { _ = f.Close() }() // also releases the lock
+	defer func() { _ = osdisk.Unlock(f) }() // nothing was written
 	err = unix.Flock(int(f.Fd()), unix.LOCK_SH|unix.LOCK_NB)
 	if errors.Is(err, unix.EWOULDBLOCK) {
 		return true, nil
