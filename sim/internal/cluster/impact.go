@@ -28,8 +28,8 @@ type Impact struct {
 	Exemption    exemption // NotExempt if the node must remain a voter and converge
 	restartNow   bool      // restart immediately, or the process may overwrite the last good copy
 	lost         map[core.Instance]bool
-	// unidentified is set if an adjacent batch is corrupt too, so that recovery may be unable to tell
-	// which entries are lost.
+	// unidentified is set if an adjacent batch is corrupt too, or if no batch follows in the segment.
+	// Recovery may then be unable to tell which entries are lost.
 	unidentified bool
 }
 
@@ -148,7 +148,9 @@ func (n *Node) batchIsExpendable(segment uint64, k int, h *Impact) bool {
 	for _, adjacent := range s.List[k-1 : min(k+2, len(s.List))] {
 		h.unidentified = h.unidentified || !n.intact(segment, &adjacent)
 	}
-	if p.Other || p.MaxInstance() > n.expendableThrough() || k+1 == len(s.List) {
+	isLast := k+1 == len(s.List)
+	h.unidentified = h.unidentified || isLast
+	if p.Other || p.MaxInstance() > n.expendableThrough() || isLast {
 		return false
 	}
 	return n.intact(segment, &s.List[k+1]) && n.intact(segment, &s.List[k-1])
