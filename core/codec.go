@@ -130,6 +130,8 @@ func appendPlaceTrailer(dst []byte, e *Envelope) []byte {
 		return le.AppendBool(appendBallot(dst, m.Ballot), m.Inherited)
 	case *MemberReply:
 		return appendBallot(dst, m.Ballot)
+	case *ReportReply:
+		return appendUint64(dst, uint64(m.Period))
 	default:
 		return dst
 	}
@@ -145,6 +147,8 @@ func (d *decoder) placeTrailer(e *Envelope) {
 		m.Inherited = d.Bool()
 	case *MemberReply:
 		m.Ballot = d.ballot()
+	case *ReportReply:
+		m.Period = time.Duration(d.U64())
 	default:
 	}
 }

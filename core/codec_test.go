@@ -32,7 +32,7 @@ func samples() []Message {
 		&SnapshotOffer{Instance: 8, Commit: 9, Follower: "n1"},
 		&SnapshotFetch{Instance: 8, After: []byte("key"), Number: 3, Ahead: 2, Continues: true},
 		&SnapshotChunk{Instance: 8, Done: true, After: 10, Manifest: []byte("m"), Bytes: []byte("entries"), Number: 3},
-		&Report{7, 2, true, true, "address", []Digest{{3, DigestContent, [16]byte{2}}}}, &ReportReply{9, []Digest{{3, DigestChain, [16]byte{1}}}},
+		&Report{7, 2, true, true, "address", []Digest{{3, DigestContent, [16]byte{2}}}}, &ReportReply{Commit: 9, Digests: []Digest{{3, DigestChain, [16]byte{1}}}},
 		&Renew{b, 3, time.Second, 4}, &Renewed{b, 3}, &Removal{Commit: 9}, &Compare{1, 2, true}, &CompareReply{1, 2, true, 3},
 		&Obsolete{Incarnation{7}, true}, &Loss{7, b},
 		&Forward{B: b, Origin: 1, Floor: 2, First: 3, Updates: [][]byte{[]byte("x"), []byte("yz")},
@@ -65,6 +65,7 @@ func TestEnvelope_TheFieldsOfVersion9RoundTrip(t *testing.T) {
 		&Removal{Commit: 9, Misplaced: true},
 		&MemberCall{Request: MemberRequest{Node: member}, Ballot: Ballot{3, 2}, Inherited: true},
 		&MemberReply{Ballot: Ballot{3, 2}},
+		&ReportReply{Period: time.Second},
 	} {
 		env := enveloped(msg)
 		env.Version = placesSince

@@ -293,6 +293,9 @@ type (
 	ReportReply struct {
 		Commit  Instance
 		Digests []Digest
+		// Period is the master's lease period, within which it expects the next Report. It is 0 before
+		// protocol version 9.
+		Period time.Duration
 	}
 
 	// SnapshotOffer is the response to a Fetch when the sender offers its checkpoint at Instance

@@ -53,6 +53,9 @@ type promotions struct {
 // a proposed checkpoint, so the wait must become long enough for a regular one to fall due.
 const maxFreezeBackoff = 8
 
+// reportsPerPeriod is the number of Reports that an applicant sends in one lease period.
+const reportsPerPeriod = 5
+
 // mustReport reports whether this node should send periodic Reports, either because it needs a new
 // member ID in order to vote or because its address differs from the address in the membership. It
 // returns false if the node has not joined a cluster or Config.CatchUpOnly is set.
@@ -105,7 +108,7 @@ func (n *Node) sendReport(to SeatSet) {
 			n.send(seat, m)
 		}
 	}
-	n.members.reportAt = n.now.Add(n.cfg.LeasePeriod / 5)
+	n.members.reportAt = n.now.Add(n.cfg.LeasePeriod / reportsPerPeriod)
 }
 
 // onReport handles a peer's progress report. Every node records the reports of peers that are
@@ -137,7 +140,7 @@ func (n *Node) onReport(env *Envelope, m *Report) {
 	}
 	if n.proposer.role == RoleMaster {
 		n.proposer.promotions.due = true
-		reply := n.envelope(env.From, &ReportReply{Commit: n.learner.commit, Digests: n.agreedDigests()})
+		reply := n.envelope(env.From, &ReportReply{Commit: n.learner.commit, Digests: n.agreedDigests(), Period: n.cfg.LeasePeriod})
 		reply.ToInc = env.FromInc
 		n.effects.Send = append(n.effects.Send, reply)
 	}
@@ -185,6 +188,11 @@ func (n *Node) onReportReply(from Seat, m *ReportReply) {
 	}
 	n.lease.seenMaster = from
 	n.lease.seenMasterUntil = n.now.Add(n.cfg.LeasePeriod)
+	// The master forgets an applicant after its own lease period. If that is much shorter than this node's,
+	// every Report would get a new target, and this node would never count as caught up.
+	if m.Period >= MinLease {
+		n.members.reportAt = min(n.members.reportAt, n.now.Add(m.Period/reportsPerPeriod))
+	}
 	n.fetchAnnounced(from, m.Commit)
 	n.onAgreedDigests(m.Digests)
 }

@@ -103,6 +103,18 @@ func TestRejoin_EveryVoterInTurnVotesAgainWithANewDisk(t *testing.T) {
 	c.update()
 }
 
+func TestRejoin_AnApplicantReportsWithinTheLeasePeriodOfTheMaster(t *testing.T) {
+	c := bootstrapped(t, "a b c")
+	twin := c.boot(c.followers()[0].name(), "a b c")
+	twin.cfg.LeasePeriod = 13 * testLease
+	c.start(twin)
+	c.run(20 * testLease)
+	for range 20 {
+		c.run(testLease / 2)
+		require.Equal(t, ObstacleOldDiskAlive, c.elect().node.Joining()[twin.name()].Kind)
+	}
+}
+
 func TestRejoin_ANewDiskIsNotCountedBeforeItsPromotion(t *testing.T) {
 	c := bootstrapped(t, "a b c")
 	f := c.followers()
