@@ -112,7 +112,8 @@ func (m *member) requireRefusal(message string) {
 	m.t.Helper()
 	files := func() string {
 		out, _ := harness.Output("", "ls", "-laR", m.dir) // the directory may be missing
-		return regexp.MustCompile(`(?m)^.* \.\.$`).ReplaceAllString(out, "")
+		// The time of a directory changes when the node tests with a temporary file that it can write there.
+		return regexp.MustCompile(`(?m)^.* \.\.?$`).ReplaceAllString(out, "")
 	}
 	before := files()
 	m.launch()
