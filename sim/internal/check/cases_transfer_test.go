@@ -104,7 +104,7 @@ var transferCases = []oracle.Case{
 		const period, fifth = 2 * time.Second, 400 * time.Millisecond
 		var a pendingChunk
 		a.NextTimeout(7, core.Time(period), period, 0)
-		a.NoteFailures(1)
+		a.NoteFailures(replica.InstallStatus{Failures: 1})
 		return checkRetryTimer(0, oracle.Pick(flawed, 2*fifth, fifth), a.NextTimeout(7, core.Time(period+fifth), period, 0))
 	}},
 	{Flaw: "a node whose log has all it needs waits for a snapshot", Run: func(flawed bool) *oracle.Violation {

@@ -170,7 +170,7 @@ func (n *node) checkSnapshotRequests(now core.Time, out *replica.Output) *oracle
 			continue
 		}
 		found = oracle.Earlier(found, n.checkSourceTimeout(now))
-		n.snapshots.chunk.NoteFailures(install.Failures)
+		n.snapshots.chunk.NoteFailures(install)
 		most := n.snapshots.chunk.NextTimeout(m.Instance, now, n.DiskTimeout(), n.W.Opts.Lease/100)
 		if install.Running {
 			found = oracle.Earlier(found, checkRetryTimer(n.Seat, out.Wake.Sub(now), most))

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"strings"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -94,11 +95,13 @@ type pendingChunk struct {
 
 // NoteFailures restarts the count of retries if the process has abandoned a transfer since its last request. It can
 // begin the next one with the same peer in the same iteration, for example when it moves a diverged store aside.
-func (a *pendingChunk) NoteFailures(failures int) {
-	if failures > a.failures {
+//
+// A snapshot that the source has given up also counts as a failure, but the transfer and its retries continue.
+func (a *pendingChunk) NoteFailures(s replica.InstallStatus) {
+	if s.Failures > a.failures && !strings.Contains(s.Error, "gave up its snapshot") {
 		a.Since = 0
 	}
-	a.failures = failures
+	a.failures = s.Failures
 }
 
 // NextTimeout records a chunk request and returns how long the process may wait before retrying.
