@@ -106,6 +106,21 @@ func TestSizeLimit_ThePauseAfterAMeasurementIsProportionalButBounded(t *testing.
 	}
 }
 
+func TestSizeLimit_AStalledMeasurementHidesNoGrowthForLong(t *testing.T) {
+	for growth, pause := range map[int]time.Duration{10: 25 * time.Minute, 11: time.Minute} {
+		b := newBench(t, 1, withSizeLimit(160))
+		r := b.nodes[b.elect()]
+		b.until("idle", r.idle)
+		r.sizeLimiter.last = nil
+		b.hold[0] = true
+		b.pass(2 * time.Millisecond)
+		b.now = b.now.Add(time.Hour)
+		b.runHeld(0, JobScrub)
+		b.sms[0].resize(growth)
+		require.Equal(t, b.now.Add(pause), r.sizeLimiter.due(b.now))
+	}
+}
+
 func TestSizeLimit_ANewStoreIsMeasuredAgain(t *testing.T) {
 	b := newBench(t, 1, withSizeLimit(100))
 	r := b.nodes[b.elect()]
