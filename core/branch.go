@@ -3,8 +3,6 @@ package core
 import (
 	"bytes"
 	"slices"
-
-	"github.com/openvstorage/arakoon-go/core/le"
 )
 
 // This file keeps the branches of the log apart. A branch is one sequence of chosen values, and
@@ -35,31 +33,6 @@ import (
 //
 // A conflict cannot arise without a rollback (T_NoFalseConflict in TLogProof). A rollback of all disks leaves
 // no evidence and cannot be detected. TLogHistories models the rules of this file.
-
-// Only release 0.3.0 sends these two messages. It let the branch with a serving master win, so it keeps its
-// files as long as it gets no response.
-type (
-	// Compare asks whether the recipient is a master that holds the lease. Conflict is set if the sender has
-	// proof of a conflict between their branches.
-	Compare struct {
-		ProcessID uint64
-		SentAt    Time
-		Conflict  bool
-	}
-	// CompareReply is the response to a Compare. Its fields are ignored.
-	CompareReply struct {
-		ProcessID    uint64
-		SentAt       Time
-		Serving      bool
-		ConflictFrom Instance
-	}
-)
-
-// Kind implements Message.
-func (*Compare) Kind() MessageKind { return KindCompare }
-
-// Kind implements Message.
-func (*CompareReply) Kind() MessageKind { return KindCompareReply }
 
 // RefusedConflict is the key in the result of Node.Refused that counts messages from nodes of this
 // cluster whose branch conflicts with the local one.
@@ -142,8 +115,6 @@ func (n *Node) provesConflict(env *Envelope) bool {
 		return n.conflictInBallot(m.B, theirs)
 	case *Entries:
 		return n.conflictInEntries(m.Entries)
-	case *Compare:
-		return m.Conflict
 	default:
 		return false
 	}
@@ -255,13 +226,4 @@ func (n *Node) contradictsLog(env *Envelope) bool {
 		}
 	}
 	return false
-}
-
-func appendComparison(dst []byte, msg Message) []byte {
-	if m, ok := msg.(*Compare); ok {
-		return le.AppendBool(appendUint64(appendUint64(dst, m.ProcessID), uint64(m.SentAt)), m.Conflict)
-	}
-	m := msg.(*CompareReply)
-	dst = appendUint64(appendUint64(dst, m.ProcessID), uint64(m.SentAt))
-	return appendUint64(le.AppendBool(dst, m.Serving), uint64(m.ConflictFrom))
 }

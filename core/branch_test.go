@@ -324,14 +324,7 @@ func TestBranch_AConflictingMessageForAnotherDiskStopsOnlyItsSender(t *testing.T
 	require.True(t, conflict)
 }
 
-func TestBranch_TheMessagesAndTheMarkOfRelease030AreUnderstood(t *testing.T) {
-	s := newSolo(t, Restored{})
-	for _, m := range []Message{&Compare{}, &CompareReply{Serving: true, ConflictFrom: 1}} {
-		require.Nil(t, sent[*CompareReply](s.hear(1, m).Send), "a response could make the sender give up its files")
-		require.False(t, s.n.Obsolete())
-	}
-	s.stoppedBy(s.from(1, &Compare{Conflict: true}))
-
+func TestBranch_TheMarkOfRelease030IsUnderstood(t *testing.T) {
 	forked := newSolo(t, Restored{Forgotten: true, ForgottenID: 1<<32 - 1})
 	require.True(t, forked.n.Notice().ReportsConflict())
 }

@@ -256,8 +256,6 @@ func appendMessage(dst []byte, msg Message) []byte {
 		return appendBallot(appendUint64(dst, uint64(m.Instance)), m.Ballot)
 	case *Removal:
 		return appendUint64(dst, uint64(m.Commit))
-	case *Compare, *CompareReply:
-		return appendComparison(dst, msg)
 	case *Obsolete:
 		return le.AppendBool(append(dst, m.Successor[:]...), m.HasExtraUpdates)
 	case *Confirm:
@@ -334,10 +332,6 @@ func decodeMessage(d *decoder, kind MessageKind) Message {
 		return &Loss{Instance: d.instance(), Ballot: d.ballot()}
 	case KindRemoval:
 		return &Removal{Commit: d.instance()}
-	case KindCompare:
-		return &Compare{ProcessID: d.U64(), SentAt: Time(d.U64()), Conflict: d.Bool()}
-	case KindCompareReply:
-		return &CompareReply{ProcessID: d.U64(), SentAt: Time(d.U64()), Serving: d.Bool(), ConflictFrom: d.instance()}
 	case KindObsolete:
 		return &Obsolete{Successor: d.incarnation(), HasExtraUpdates: d.Bool()}
 	case KindConfirm:

@@ -33,7 +33,7 @@ func samples() []Message {
 		&SnapshotFetch{Instance: 8, After: []byte("key"), Number: 3, Ahead: 2, Continues: true},
 		&SnapshotChunk{Instance: 8, Done: true, After: 10, Manifest: []byte("m"), Bytes: []byte("entries"), Number: 3},
 		&Report{7, 2, true, true, "address", []Digest{{3, DigestContent, [16]byte{2}}}}, &ReportReply{Commit: 9, Digests: []Digest{{3, DigestChain, [16]byte{1}}}},
-		&Renew{b, 3, time.Second, 4}, &Renewed{b, 3}, &Removal{Commit: 9}, &Compare{1, 2, true}, &CompareReply{1, 2, true, 3},
+		&Renew{b, 3, time.Second, 4}, &Renewed{b, 3}, &Removal{Commit: 9},
 		&Obsolete{Incarnation{7}, true}, &Loss{7, b},
 		&Forward{B: b, Origin: 1, Floor: 2, First: 3, Updates: [][]byte{[]byte("x"), []byte("yz")},
 			Demands: []Demand{{Client: "user a", Conn: 5, Cost: 6, Work: 7}, {}}},
@@ -93,8 +93,10 @@ func TestEnvelope_EveryKindRoundTrips(t *testing.T) {
 		require.ErrorIs(t, err, ErrEnvelope)
 	}
 	for k := KindProbe; k < kindEnd; k++ {
-		require.True(t, seen[k], "no sample of kind %d", k)
+		unused := KindRemoval < k && k < KindObsolete
+		require.Equal(t, !unused, seen[k], "sample of kind %d", k)
 	}
+	require.EqualValues(t, 34, KindObsolete, "the unused kinds keep their numbers")
 }
 
 func TestEnvelope_TheTrailerIsOmittedInVersion6(t *testing.T) {

@@ -94,7 +94,6 @@ func (n *Node) dispatch(env *Envelope) {
 		n.onSpaceMessage(env)
 	case *LogHold, *LogRead, *LogReadReply:
 		n.onArchiveMessage(env)
-	case *Compare, *CompareReply: // see provesConflict
 	default:
 		if n.fromMember(env) && n.fitsRoleAndBallot(env) && n.ballotPlausible(env.From, env.Msg) {
 			n.onMemberMessage(env)

@@ -42,8 +42,8 @@ const (
 	KindQuery
 	KindQueryReply
 	KindRemoval
-	KindCompare
-	KindCompareReply
+	_ // only release 0.3.0 sent these two kinds
+	_
 	KindObsolete
 	KindLoss
 	KindSpaceReport

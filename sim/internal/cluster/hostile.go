@@ -65,8 +65,8 @@ var messageTypes = []core.Message{
 	&core.HeartbeatReply{}, &core.Fetch{}, &core.Entries{}, &core.Release{}, &core.TimeoutNow{},
 	&core.SnapshotOffer{}, &core.SnapshotFetch{}, &core.SnapshotChunk{}, &core.Report{}, &core.ReportReply{},
 	&core.Renew{}, &core.Renewed{}, &core.Forward{}, &core.ForwardReply{}, &core.ReadIndex{},
-	&core.ReadIndexReply{}, &core.Query{}, &core.QueryReply{}, &core.Removal{}, &core.Compare{},
-	&core.CompareReply{}, &core.Obsolete{}, &core.Loss{}, &core.SpaceReport{}, &core.DiscardRequest{},
+	&core.ReadIndexReply{}, &core.Query{}, &core.QueryReply{}, &core.Removal{},
+	&core.Obsolete{}, &core.Loss{}, &core.SpaceReport{}, &core.DiscardRequest{},
 	&core.IntactQuery{}, &core.IntactReply{}, &core.DiscardPermit{}, &core.LogHold{}, &core.LogRead{},
 	&core.LogReadReply{}, &core.Confirm{}, &core.Confirmed{}, &core.MemberCall{}, &core.MemberReply{},
 }

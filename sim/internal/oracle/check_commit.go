@@ -60,7 +60,7 @@ func (c *Commits) Sent(env *core.Envelope) *Violation {
 		return nil
 	case *core.DiscardRequest:
 		return c.claim(env.From, m.Commit, "DiscardRequest")
-	case *core.Renewed, *core.Forward, *core.ForwardReply, *core.ReadIndex, *core.Query, *core.QueryReply, *core.Compare, *core.CompareReply,
+	case *core.Renewed, *core.Forward, *core.ForwardReply, *core.ReadIndex, *core.Query, *core.QueryReply,
 		*core.SpaceReport, *core.IntactQuery, *core.IntactReply, *core.DiscardPermit, *core.LogHold, *core.LogRead,
 		*core.Confirm, *core.Confirmed, *core.MemberCall, *core.MemberReply:
 		return nil

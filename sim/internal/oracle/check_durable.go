@@ -69,7 +69,7 @@ func (x *DurableBeforeSend) Sent(env *core.Envelope) *Violation {
 	case *core.Release, *core.TimeoutNow, *core.SnapshotOffer, *core.SnapshotFetch, *core.SnapshotChunk:
 		return nil
 	case *core.Probe, *core.PreVote, *core.PreVoteGranted, *core.Behind, *core.Nack, *core.Chosen, *core.Fetch, *core.Entries, *core.Report, *core.ReportReply, *core.Removal,
-		*core.Compare, *core.CompareReply, *core.Obsolete, *core.Loss, *core.LogHold, *core.LogRead, *core.LogReadReply:
+		*core.Obsolete, *core.Loss, *core.LogHold, *core.LogRead, *core.LogReadReply:
 		// These messages make no claims about the sender's disk. Their commit indexes are covered
 		// by the commit-is-chosen check.
 		return nil

@@ -85,10 +85,6 @@ func describeForwarding(msg core.Message) string {
 		return fmt.Sprintf("ReadIndexReply origin=%x number=%d commit=%d", m.Origin, m.Number, m.Commit)
 	case *core.Query:
 		return fmt.Sprintf("Query origin=%x items=%d", m.Origin, len(m.Items))
-	case *core.Compare:
-		return fmt.Sprintf("Compare conflict=%t", m.Conflict)
-	case *core.CompareReply:
-		return fmt.Sprintf("CompareReply serving=%t conflict=%d", m.Serving, m.ConflictFrom)
 	case *core.Obsolete:
 		return fmt.Sprintf("Obsolete successor=%v holdsMore=%v", m.Successor, m.HasExtraUpdates)
 	case *core.Loss:
@@ -138,10 +134,10 @@ func describeEntries(entries []core.Entry) string {
 	return b.String() + "]"
 }
 
-// MessageNames holds the name of each message kind, indexed by core.MessageKind.
+// MessageNames holds the name of each message kind, indexed by core.MessageKind. Unused numbers have no name.
 var MessageNames = [...]string{"", "Probe", "Identity", "PreVote", "PreVoteGranted", "Prepare", "Promise", "Behind", "Nack", "Accept",
 	"Accepted", "Chosen", "Heartbeat", "HeartbeatReply", "Fetch", "Entries", "Release", "TimeoutNow", "SnapshotOffer",
 	"SnapshotFetch", "SnapshotChunk", "Report", "ReportReply", "Renew", "Renewed", "Forward", "ForwardReply",
-	"ReadIndex", "ReadIndexReply", "Query", "QueryReply", "Removal", "Compare", "CompareReply", "Obsolete", "Loss",
+	"ReadIndex", "ReadIndexReply", "Query", "QueryReply", "Removal", "", "", "Obsolete", "Loss",
 	"SpaceReport", "DiscardRequest", "IntactQuery", "IntactReply", "DiscardPermit", "LogHold", "LogRead", "LogReadReply",
 	"Confirm", "Confirmed", "MemberCall", "MemberReply"}

@@ -24,7 +24,6 @@ var messagePurposes = map[string]string{
 	"Forward":   "carries client updates from a follower to the master",
 	"Query":     "carries keep-alives and other lease requests to the master",
 	"Removal":   "informs a node that it is no longer a member",
-	"Compare":   "reports a conflicting log in release 0.3.0",
 	"Obsolete":  "announces that a recovered cluster has replaced this one",
 	"Loss":      "announces that the sender has lost a committed entry",
 	"Confirm":   "asks a voter whether the sender is still the master, for a read",

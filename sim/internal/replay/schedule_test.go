@@ -82,7 +82,8 @@ func TestEveryDecisionKindHasAPhrase(t *testing.T) {
 		require.True(t, slices.ContainsFunc(phrases, func(p phrase) bool { return p.kind == k }), "decision %s has no phrase", k)
 	}
 	for k := core.MessageKind(1); k < core.MessageKind(len(oracle.MessageNames)); k++ {
-		require.NotEmpty(t, oracle.MessageNames[k])
+		unused := core.KindRemoval < k && k < core.KindObsolete
+		require.Equal(t, unused, oracle.MessageNames[k] == "")
 	}
 	require.NotContains(t, jobWords, "", "a new kind of job needs a name")
 	require.Equal(t, int(core.KindMemberReply), len(oracle.MessageNames)-1, "a new message gets a name")

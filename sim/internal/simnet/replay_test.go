@@ -1,6 +1,7 @@
 package simnet
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -23,7 +24,7 @@ func zeroMessages(t *testing.T) []core.Message {
 			}
 		}
 	}
-	require.Len(t, all, len(oracle.MessageNames)-1)
+	require.Len(t, all, len(strings.Fields(strings.Join(oracle.MessageNames[:], " "))))
 	return all
 }
 
