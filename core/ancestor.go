@@ -98,8 +98,8 @@ type Recovery struct {
 	// Clone makes the new cluster independent of the old one. It then has no ancestors and knows
 	// neither the old addresses nor the old archive.
 	Clone bool
-	// Alone lets the survivor elect itself at once. Otherwise it waits until a majority of the former voters,
-	// or of Voters, has joined it.
+	// Alone lets the survivor serve at once. Otherwise it waits until a majority of the former voters, or of
+	// Voters, has joined it and votes.
 	Alone bool
 	// Voters, if not empty, replaces the old membership. The new cluster then takes its members and
 	// their addresses from this list only. Member.ID and Member.Incarnation are ignored, and Member.EtcdID is
@@ -145,6 +145,7 @@ func (r *Recovery) Found() (*Genesis, []byte, error) {
 	}
 	m := r.membership(old, original)
 	g := r.genesis(old, m.Voters[0], s.Lineage)
+	m.Voters[0].Founder = g.Awaited > 0
 	if err := g.validate(); err != nil {
 		return nil, nil, err
 	}
@@ -282,6 +283,24 @@ func valueHash(v Value) uint64 {
 // is a learner in m that no operator has removed since.
 func (g *Genesis) AwaitsReturn(m Membership, name string) bool {
 	return slices.Contains(g.Returning, name) && findMember(m.Learners, name) != nil && !slices.Contains(m.Retired, removedName(name))
+}
+
+// parent returns the cluster from which the data of g's cluster was taken. g must have an ancestor.
+func (g *Genesis) parent() *Ancestor { return &g.Ancestors[len(g.Ancestors)-1] }
+
+// keptOnly reports whether every chosen entry that the recovery has kept is certainly part of the given branch of
+// the given cluster. The undecided entries do not count, because a serving master knows what became of them.
+func (g *Genesis) keptOnly(cluster Incarnation, br Branch) bool {
+	a := g.parent()
+	_, conflict := br.Conflict(a.Branch)
+	return a.Cluster == cluster && a.Certain <= br.Commit && !conflict
+}
+
+// keptAllOf reports whether the recovery of g has certainly kept every entry that the recovery of sibling has kept.
+func (g *Genesis) keptAllOf(sibling *Genesis) bool {
+	a := g.parent()
+	kept := Branch{Commit: a.Certain, Lineage: a.Branch.Lineage}
+	return sibling.keptOnly(a.Cluster, kept) && sibling.parent().Through <= a.Certain && len(a.Skipped) == 0
 }
 
 // Ancestor returns the entry for the given cluster in g.Ancestors, or nil if g does not replace

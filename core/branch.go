@@ -29,7 +29,8 @@ import (
 // No node can know which branch is the right one. The longer branch may be the stale one, and so may the
 // branch that has a master. A node with proof of a conflict therefore becomes obsolete, and so does every
 // member that it reaches (see succession.go). All of them keep their files until an operator recovers the
-// cluster from one branch. A peer that is merely ahead has no conflict and is learned from.
+// cluster from one branch. The exception is a branch without updates of its own, which stops alone (see yield.go).
+// A peer that is merely ahead has no conflict and is learned from.
 //
 // A conflict cannot arise without a rollback (T_NoFalseConflict in TLogProof). A rollback of all disks leaves
 // no evidence and cannot be detected. TLogHistories models the rules of this file.
@@ -46,6 +47,8 @@ type branch struct {
 	// conflicting is the set of peers whose branch this process has found to conflict with its own. It is
 	// empty unless the node is obsolete.
 	conflicting SeatSet
+	// quietFrom is positive, and no committed entry from this instance on is a batch of updates.
+	quietFrom Instance
 }
 
 type instanceSum struct {
@@ -126,13 +129,17 @@ func (n *Node) provesConflict(env *Envelope) bool {
 // The message counts only if it is addressed to this disk, like a notice (see succession.go).
 func (n *Node) onConflict(env *Envelope) {
 	n.countRefusal(RefusedConflict)
-	switch {
+	_, barriersDiffer := n.Branch().barrierConflict(env.Branch)
+	lacksClaim := barriersDiffer && env.Msg.Kind().abridgesBranch()
+	switch own, theirs := n.branchClaims(env); {
 	case n.hasLeft(env.From, env.FromInc), n.fromRemovedDisk(env):
 		n.sendRemoval(env, false)
-	case env.ToInc != n.cfg.Incarnation:
+	case env.ToInc != n.cfg.Incarnation, !n.Obsolete() && (lacksClaim || own.outranks(theirs)):
 		n.replyWithIdentity(env)
+	case theirs.outranks(own):
+		n.stopForConflict(yieldedID, SeatSet(0).With(env.From))
 	default:
-		n.stopForConflict(SeatSet(0).With(env.From))
+		n.stopForConflict(conflictID, SeatSet(0).With(env.From))
 	}
 }
 
@@ -147,22 +154,22 @@ func (n *Node) hasLeft(peer Seat, disk Incarnation) bool {
 func (n *Node) onMismatch(f Feed) {
 	n.countRefusal(RefusedConflict)
 	if peer := f.Envelope.To; !n.hasLeft(peer, f.Envelope.ToInc) {
-		n.stopForConflict(SeatSet(0).With(peer))
+		n.stopForConflict(conflictID, SeatSet(0).With(peer))
 	}
 }
 
-// stopForConflict makes this node obsolete, because two branches exist. peers holds the nodes that are known
-// to have the other branch.
+// stopForConflict makes this node obsolete, because two branches exist. mark is conflictID or yieldedID, and peers
+// holds the nodes that are known to have the other branch.
 //
 // A node without a vote keeps running while it lacks changes of the members, because the evidence may come
 // from a node that those changes have removed. Such a node would otherwise stop every empty node that joins.
 // A true conflict takes effect after the catch-up, or never if every node that has the changes has stopped.
-func (n *Node) stopForConflict(peers SeatSet) {
+func (n *Node) stopForConflict(mark MemberID, peers SeatSet) {
 	lacksChanges := n.identity.genesis == nil || n.learner.commit == 0 || n.members.Epoch < n.members.newestEpoch
 	if n.identity.member == 0 && lacksChanges && !n.Obsolete() {
 		return
 	}
-	n.becomeObsolete(conflictID)
+	n.becomeObsolete(mark)
 	n.branch.conflicting |= peers
 }
 
@@ -173,7 +180,7 @@ func (n *Node) stopForConflict(peers SeatSet) {
 func (n *Node) onConflictNotice(env *Envelope) {
 	informed := env.Branch.Commit >= n.members.Instance || len(n.members.Retired) == 0
 	if informed && !n.hasLeft(env.From, env.FromInc) {
-		n.stopForConflict(0)
+		n.stopForConflict(conflictID, 0)
 	}
 }
 

@@ -39,7 +39,9 @@ func TestBranch_ConflictsExactlyWhenTheBarriersDiffer(t *testing.T) {
 		require.Equal(t, want != 0, conflict)
 
 		prefix := branchOf(a[:rapid.IntRange(0, len(a)).Draw(t, "prefix")])
-		for _, h := range []Branch{branchOf(a), branchOf(a).forKind(KindAccept)} {
+		abridged := branchOf(a)
+		abridged.Lineage = abridged.Lineage.newest(briefLineage)
+		for _, h := range []Branch{branchOf(a), abridged} {
 			_, conflict = prefix.Conflict(h)
 			require.False(t, conflict, "a prefix never conflicts")
 		}
@@ -128,7 +130,7 @@ func (c *cluster) stopped() (names []string) {
 
 func TestBranch_AConflictStopsEveryNodeWhicheverBranchIsLonger(t *testing.T) {
 	for _, lost := range []int{1, 5, 3 * keptSums} {
-		for _, written := range []int{0, 5, 3 * keptSums} {
+		for _, written := range []int{1, 5, 3 * keptSums} {
 			c := rolledBack(t, lost)
 			c.run(5 * time.Second)
 			c.write(c.elect(), "new", written)
@@ -273,6 +275,7 @@ func TestBranch_ANodeLearnsFromAPeerThatIsMerelyAhead(t *testing.T) {
 func (s *solo) withBranch(from Seat, h Branch, m Message) Envelope {
 	env := s.from(from, m)
 	env.Branch = h
+	env.QuietFrom = noInstance
 	return env
 }
 
@@ -306,7 +309,13 @@ func TestBranch_AConflictingMessageOnlyStopsTheNode(t *testing.T) {
 			&Identity{Genesis: soloGenesis(), Acked: Acknowledged{b2, 9}},
 		} {
 			s := newSolo(t, own)
-			s.stoppedBy(s.withBranch(1, theirs, m))
+			if _, differ := s.n.Branch().barrierConflict(theirs); differ && m.Kind().abridgesBranch() {
+				s.step(Deliver{s.withBranch(1, theirs, m)})
+				require.Empty(t, s.eff.Append)
+				require.Equal(t, KindIdentity, s.eff.SendAfterSync[0].Msg.Kind(), "the sender needs the whole claim")
+			} else {
+				s.stoppedBy(s.withBranch(1, theirs, m))
+			}
 			require.Empty(t, s.eff.Feed)
 			require.Empty(t, s.eff.Install)
 			require.Empty(t, s.eff.Relay)

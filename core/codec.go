@@ -123,7 +123,14 @@ func (d *decoder) trailer(e *Envelope) {
 // appendPlaceTrailer appends the fields that protocol version 9 has added after the trailer.
 func appendPlaceTrailer(dst []byte, e *Envelope) []byte {
 	dst = appendUint64(dst, e.HeldID)
+	if !e.Msg.Kind().abridgesBranch() {
+		dst = appendUint64(dst, uint64(e.QuietFrom))
+	}
 	switch m := e.Msg.(type) {
+	case *Identity:
+		return append(le.AppendBool(dst, m.Forming), m.Outlives[:]...)
+	case *Report:
+		return appendUint64(dst, e.Imported)
 	case *Removal:
 		return le.AppendBool(dst, m.Misplaced)
 	case *MemberCall:
@@ -139,7 +146,15 @@ func appendPlaceTrailer(dst []byte, e *Envelope) []byte {
 
 func (d *decoder) placeTrailer(e *Envelope) {
 	e.HeldID = d.U64()
+	if e.Msg != nil && !e.Msg.Kind().abridgesBranch() {
+		e.QuietFrom = d.instance()
+	}
 	switch m := e.Msg.(type) {
+	case *Identity:
+		m.Forming = d.Bool()
+		m.Outlives = d.incarnation()
+	case *Report:
+		e.Imported = d.U64()
 	case *Removal:
 		m.Misplaced = d.Bool()
 	case *MemberCall:

@@ -66,10 +66,16 @@ func TestEnvelope_TheFieldsOfVersion9RoundTrip(t *testing.T) {
 		&MemberCall{Request: MemberRequest{Node: member}, Ballot: Ballot{3, 2}, Inherited: true},
 		&MemberReply{Ballot: Ballot{3, 2}},
 		&ReportReply{Period: time.Second},
+		&Identity{Forming: true, Outlives: Incarnation{6}},
+		&Report{},
 	} {
 		env := enveloped(msg)
 		env.Version = placesSince
 		env.HeldID = 5
+		env.QuietFrom = 6
+		if msg.Kind() == KindReport {
+			env.Imported = 7
+		}
 		decoded, err := DecodeEnvelope(AppendEnvelope(nil, &env))
 		require.NoError(t, err)
 		require.Equal(t, env, decoded)

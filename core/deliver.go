@@ -38,11 +38,11 @@ func (n *Node) screenMessage(env *Envelope) bool {
 		n.countRefusal("wrong seat")
 		return false
 	}
-	conflict := n.provesConflict(env)
+	conflict := !n.Yielded() && n.provesConflict(env)
 	if conflict {
 		n.onConflict(env)
 	}
-	return !n.handleSuccession(env) && !conflict
+	return !n.Yielded() && !n.handleSuccession(env) && !conflict
 }
 
 // dispatch verifies that the sender is allowed to send this kind of message, and calls the
@@ -338,8 +338,10 @@ func (n *Node) envelope(to Seat, msg Message) Envelope {
 	env := Envelope{From: n.cfg.Self, To: to, Cluster: n.Cluster(), FromInc: n.cfg.Incarnation, ToInc: n.addressee(to, msg), Epoch: n.members.Epoch, Msg: msg}
 	env.HeldID = n.members.heldID
 	env.Branch = n.Branch()
-	if msg != nil {
-		env.Branch = env.Branch.forKind(msg.Kind())
+	if msg != nil && msg.Kind().abridgesBranch() {
+		env.Branch.Lineage = env.Branch.Lineage.newest(briefLineage)
+	} else {
+		env.QuietFrom = n.quietFrom()
 	}
 	if msg != nil && msg.Kind().carriesFunctions() {
 		env.Functions = n.cfg.Functions

@@ -67,6 +67,7 @@ func (n *Node) Forget(dropProgress bool) Position {
 	}
 	n.forgetMembers()
 	n.branch.sums = nil // the explorer rolls back no disks, so it compares no branches
+	n.branch.quietFrom = n.learner.commit + 1
 	if n.learner.fetchThrough <= n.learner.commit {
 		n.learner.fetchThrough = 0
 	}
@@ -154,6 +155,7 @@ func (n *Node) codeState(c *coder) {
 	n.codeDigests(c)
 	list(c, &n.branch.sums, func(s *instanceSum) { c.instance(&s.instance); word(c, &s.sum) })
 	c.Failed = c.Failed || len(n.branch.sums)%keptSums != 0
+	c.instance(&n.branch.quietFrom)
 	c.ballot(&n.acceptor.promised)
 	c.instance(&n.acceptor.commit)
 	list(c, &n.acceptor.accepted, func(e *acceptedEntry) {

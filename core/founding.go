@@ -13,9 +13,16 @@ import "slices"
 // That argument fails if the operator overrides the wait, empties a node twice, or gives a new machine the
 // name of a running node. The notices of succession.go then stop the old cluster, and meetSibling stops
 // two successors that exchange a message. Nothing stops a clone, which has no ancestor.
+//
+// The survivor must be master in order to promote the others, but its disk is then still the only one with the data.
+// The cluster is called forming until enough of the others vote, and serves no client in that time:
+//
+//	waiting for a majority to join --> forming: the master promotes --> serving
+//
+// The end of this second wait is a membership entry, so that it holds for every later master.
 
-// ServeAlone is an operator's statement that the voters for which the survivor waits are gone. It lasts until
-// the process ends, but the wait never returns once the node has been master. It also overrides the rules of
+// ServeAlone is an operator's statement that the voters for which the survivor waits are gone. It ends both waits.
+// The statement lasts until the process ends, but a wait that has ended never returns. It also overrides the rules of
 // solitary.go for good.
 type ServeAlone struct{}
 
@@ -45,37 +52,94 @@ func (n *Node) foundingWaitEnded() bool { return n.hasHadMaster() || n.election.
 // is enough, because the commit index may not have reached the disk before a crash.
 func (n *Node) hasHadMaster() bool { return n.acceptor.last() > n.identity.genesis.Start }
 
+// Forming reports whether the cluster was created from existing data and serves no client yet, because too few of its
+// intended voters have that data.
+func (m Membership) Forming() bool { return m.founder() != nil }
+
+func (m Membership) founder() *Member {
+	for k := range m.Voters {
+		if m.Voters[k].Founder {
+			return &m.Voters[k]
+		}
+	}
+	return nil
+}
+
+// Forming is Membership.Forming for the committed membership. It is false while the node has no data.
+func (n *Node) Forming() bool { return n.members.Forming() }
+
+// MissingVotes returns the intended voters of a forming cluster that do not vote yet, and how many of them must
+// vote before the cluster serves. If needed is 0, the master only waits for the copies that still advance.
+func (n *Node) MissingVotes() (absent []string, needed int) {
+	if !n.Forming() {
+		return nil, 0
+	}
+	g := n.identity.genesis
+	absent = slices.DeleteFunc(slices.Clone(g.Returning), func(name string) bool {
+		v := n.members.Voter(name)
+		return v != nil && !v.Incarnation.IsZero()
+	})
+	voting := 1 + len(g.Returning) - len(absent)
+	return absent, max(0, g.intendedMajority()-voting)
+}
+
+// intendedMajority returns the size of a majority of the survivor and the voters that are to return.
+func (g *Genesis) intendedMajority() int { return (1+len(g.Returning))/2 + 1 }
+
+// isCopying reports whether the named node has recently advanced with its copy of the data. It has as much time
+// for the last steps, which are to install the copy and to compute its digest.
+func (n *Node) isCopying(name string) bool {
+	seat := n.SeatOf(name)
+	advancedAt := max(n.learner.peers[seat].applicant.importedAt, n.proposer.promotions.since)
+	return n.hasApplicant(seat) && n.now < advancedAt.Add(maxApplyLag*n.cfg.LeasePeriod)
+}
+
+// endForming proposes the next step towards the service of a forming cluster, unless that must still wait.
+//
+// It waits for every copy that advances, because a bare majority stops if any one of its voters fails.
+func (n *Node) endForming() {
+	absent, needed := n.MissingVotes()
+	waits := needed > 0 || slices.ContainsFunc(absent, n.isCopying)
+	if !n.Forming() || waits && !n.election.alone {
+		return
+	}
+	m := n.members.Membership
+	if added := n.absentVoter(); added != nil && !n.election.alone {
+		m.LastID++
+		m.Change = Change{Added: *added}
+		m.Change.Added.ID = m.LastID
+		m.Change.Added.WantsVote = false
+	} else {
+		founder := *m.founder()
+		founder.Founder = false
+		m = m.withUpdated(founder)
+	}
+	n.proposeMembers(m)
+}
+
+// absentVoter returns an intended voter that must count towards the size of the cluster although it has no disk,
+// like a voter that was absent at a bootstrap, or nil if none must. Three voters of an intended five would otherwise
+// acknowledge an update that only two of them have.
+//
+// Under the locality rule, a voter in a further datacentre is never added, because every update would wait for it.
+func (n *Node) absentVoter() *Member {
+	g := n.identity.genesis
+	m := n.members.Membership
+	if len(m.Voters)/2+1 >= g.intendedMajority() {
+		return nil
+	}
+	for k, l := range m.Learners {
+		blocks := g.Rule == RuleLocality && !slices.Contains(m.Datacentres(), l.Datacentre)
+		if slices.Contains(g.Returning, l.Name) && !blocks {
+			return &m.Learners[k]
+		}
+	}
+	return nil
+}
+
 // hasAncestors reports whether this node belongs to a cluster that has replaced another one.
 func (n *Node) hasAncestors() bool {
 	return n.identity.genesis != nil && len(n.identity.genesis.Ancestors) > 0
-}
-
-// isSibling reports whether g belongs to another cluster that shares an ancestor with this one.
-func (n *Node) isSibling(g *Genesis) bool {
-	own := n.identity.genesis
-	return own != nil && g.Cluster != own.Cluster &&
-		slices.ContainsFunc(g.Ancestors, func(a Ancestor) bool { return own.Ancestor(a.Cluster) != nil })
-}
-
-// meetSibling stops this node if the sender's cluster has elected a master. That cluster may have acknowledged
-// updates, so this one must not accept any. A sibling that still waits stops no node, because a mistaken second
-// recovery would otherwise stop the cluster that the first one has created.
-//
-// The node responds with its own genesis, which stops the sibling too if this cluster has also had a master.
-// It repeats that for each response to its probes, but only for the sibling that has stopped it. The operator
-// may keep that sibling's branch, and the cluster that is recovered from it must not be stopped again.
-func (n *Node) meetSibling(env *Envelope, m *Identity) {
-	s := &n.succession
-	stops := !n.Obsolete() && env.Branch.Commit > m.Genesis.Start
-	if stops {
-		n.becomeObsolete(conflictID)
-		n.branch.conflicting = n.branch.conflicting.With(env.From)
-		s.sibling = m.Genesis.Cluster
-	}
-	probed := m.ProcessID == n.cfg.ProcessID && (!n.Obsolete() || s.sibling == m.Genesis.Cluster)
-	if stops || probed {
-		n.sendGenesis(env)
-	}
 }
 
 // contactFormerMembers probes the learners of a recovered cluster that have not reported recently.

@@ -208,10 +208,18 @@ func (n *Node) probeAll() {
 	}
 }
 
+// describeCluster returns the part of this node's Identity that concerns the members of other clusters too.
+func (n *Node) describeCluster() *Identity {
+	return &Identity{Genesis: n.identity.genesis, Forming: n.Forming()}
+}
+
 // replyWithIdentity sends this node's Identity to the incarnation that sent env. The response waits
 // for the fsync, because it describes durable state.
 func (n *Node) replyWithIdentity(env *Envelope) {
-	identity := &Identity{Blank: n.MayBootstrap(), Voters: n.voterHash(), Genesis: n.identity.genesis, Adopted: n.identity.adopted}
+	identity := n.describeCluster()
+	identity.Blank = n.MayBootstrap()
+	identity.Voters = n.voterHash()
+	identity.Adopted = n.identity.adopted
 	probe, asks := env.Msg.(*Probe)
 	if asks {
 		identity.ProcessID = probe.ProcessID

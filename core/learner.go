@@ -55,6 +55,10 @@ type peer struct {
 	// usable address for it, or empty. See Called.
 	calledFrom  string
 	removedDisk Incarnation // the last removed disk that has called under the peer's name, or zero
+	// successor is the recovered cluster whose genesis the peer has last sent while this node had a master, or zero.
+	// successorSince is the time of the first such message.
+	successor      Incarnation
+	successorSince Time
 }
 
 // minFetchTimeout is the minimum time to wait for the response to a Fetch. The timeout grows when

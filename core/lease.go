@@ -304,12 +304,12 @@ func (n *Node) extendLease() {
 
 // LeaseEnd returns the time until which the master may serve reads of its applied state, once
 // [Node.Confirmed] allows it. It returns 0 if this node is not the master, has not yet applied its barrier,
-// or has an unresolved digest mismatch.
+// or has an unresolved digest mismatch, and while the cluster is forming.
 //
 // Holding a lease is not sufficient. Until the barrier is applied, the state machine may lack
 // updates that an earlier master has acknowledged, so a read could return stale data.
 func (n *Node) LeaseEnd() Time {
-	if n.proposer.role != RoleMaster || n.learner.applied < n.proposer.barrier || !n.trusted() {
+	if n.proposer.role != RoleMaster || n.learner.applied < n.proposer.barrier || !n.trusted() || n.Forming() {
 		return 0
 	}
 	return n.lease.end

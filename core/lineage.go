@@ -117,30 +117,40 @@ type Branch struct {
 
 func (br Branch) through() Instance { return max(br.Commit, br.Lineage.last()) }
 
-// forKind returns the part of br that a message of the given kind carries.
-func (br Branch) forKind(kind MessageKind) Branch {
-	perUpdate := kind == KindAccept || kind == KindAccepted || kind == KindForwardReply
-	if perUpdate || kind.Lane() != LaneConsensus {
-		br.Lineage = br.Lineage.newest(briefLineage)
-	}
-	return br
+// abridgesBranch reports whether messages of this kind are so frequent that they carry only the newest barriers.
+func (k MessageKind) abridgesBranch() bool {
+	perUpdate := k == KindAccept || k == KindAccepted || k == KindForwardReply
+	return perUpdate || k.Lane() != LaneConsensus
 }
 
 // Conflict reports whether br and other prove that different values were chosen for some instance.
 // from is the first instance that is known to differ. A branch never conflicts with its own prefix.
 func (br Branch) Conflict(other Branch) (from Instance, conflict bool) {
-	if br.Lineage != other.Lineage {
-		low := max(br.Lineage.first(), other.Lineage.first())
-		high := min(br.through(), other.through())
-		from = min(br.Lineage.firstMissingIn(other.Lineage, low), other.Lineage.firstMissingIn(br.Lineage, low))
-		if from <= high && from != noInstance {
-			return from, true
-		}
+	if from, conflict := br.barrierConflict(other); conflict {
+		return from, true
 	}
 	if br.Commit == other.Commit && sumsDiffer(br.Sum, other.Sum) {
 		return br.Commit, true
 	}
 	return 0, false
+}
+
+// barrierConflict is like Conflict, but compares only the barriers.
+func (br Branch) barrierConflict(other Branch) (from Instance, conflict bool) {
+	if br.Lineage == other.Lineage {
+		return 0, false
+	}
+	low := max(br.Lineage.first(), other.Lineage.first())
+	high := min(br.through(), other.through())
+	from = min(br.Lineage.firstMissingIn(other.Lineage, low), other.Lineage.firstMissingIn(br.Lineage, low))
+	return from, from <= high && from != noInstance
+}
+
+// partedAt returns the instance of the first barrier that only one of the two branches has. known is false if there is
+// no such barrier, or if the branches may already differ in a barrier that a Lineage omits.
+func (br Branch) partedAt(other Branch) (barrier Instance, known bool) {
+	barrier, conflict := br.barrierConflict(other)
+	return barrier, conflict && barrier > max(br.Lineage.first(), other.Lineage.first())
 }
 
 // noInstance is higher than every instance of a log.

@@ -132,6 +132,9 @@ func (n *Node) waiverCounts(votes SeatSet) bool {
 func (n *Node) noteChosen(i Instance, v Value) {
 	assert(i > n.learner.commit, "a chosen entry is processed only once")
 	n.keepSum(i, v)
+	if v.IsBatch() {
+		n.branch.quietFrom = i + 1
+	}
 	if b, ok := v.Barrier(); ok {
 		n.acceptor.damage.onBarrier(b)
 	}

@@ -31,6 +31,8 @@ type Member struct {
 	EtcdID uint64
 	// WantsVote marks a learner or a reservation that the master promotes as soon as it has caught up.
 	WantsVote bool
+	// Founder marks the first voter of a cluster for as long as that cluster is forming (see founding.go).
+	Founder bool
 }
 
 // Change describes a change of voters that removes one voter, adds one voter, or does both
@@ -274,7 +276,7 @@ func appendMembers(dst []byte, members []Member) []byte {
 	return dst
 }
 
-// The flags of an encoded member. Before protocol version 8, only memberIsWitness occurs. The last two were added
+// The flags of an encoded member. Before protocol version 8, only memberIsWitness occurs. The last three were added
 // in version 9.
 const (
 	memberIsWitness = 1 << iota
@@ -282,6 +284,7 @@ const (
 	memberHasEtcdID
 	memberHasJoined
 	memberHasFormer
+	memberIsFounder
 )
 
 func (m Member) flags() (flags byte) {
@@ -299,6 +302,9 @@ func (m Member) flags() (flags byte) {
 	}
 	if m.Former != "" {
 		flags |= memberHasFormer
+	}
+	if m.Founder {
+		flags |= memberIsFounder
 	}
 	return flags
 }
@@ -353,6 +359,7 @@ func (d *decoder) member() Member {
 	flags := d.U8()
 	m.Witness = flags&memberIsWitness != 0
 	m.WantsVote = flags&memberWantsVote != 0
+	m.Founder = flags&memberIsFounder != 0
 	m.Address = d.Text()
 	if flags&memberHasEtcdID != 0 {
 		m.EtcdID = d.U64()

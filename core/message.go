@@ -94,6 +94,12 @@ type Envelope struct {
 	// HeldID is the listed ID of the member for which the sender's own log records or has retired its disk, or 0
 	// if there is none. It is also 0 before protocol version 9. See places.go.
 	HeldID uint64
+	// QuietFrom is an instance from which the sender's log holds no update (see yield.go). It is 0 in a message with
+	// an abridged Branch, and before protocol version 9.
+	QuietFrom Instance
+	// Imported is the number of entries that the sender of a Report has imported from a snapshot. Only package replica
+	// sets it. It is 0 before protocol version 9.
+	Imported uint64
 	// Address is the address that the sender has announced for itself. It is not encoded. The receiving host sets it.
 	Address string
 	Msg     Message
@@ -130,6 +136,11 @@ type (
 		// AckedBy is the member ID that the recipient had when it sent the acknowledgements in
 		// Acked, or 0 if unspecified.
 		AckedBy MemberID
+		// Forming is the result of Node.Forming. Like Outlives, it exists since protocol version 9.
+		Forming bool
+		// Outlives is zero, or a cluster that was created to replace the sender's, which still serves. All other
+		// fields are then zero. See yield.go.
+		Outlives Incarnation
 	}
 
 	// PreVote asks whether the recipient would promise ballot B to a candidate that holds all

@@ -68,6 +68,7 @@ func New(cfg Config, r Restored, now Time) (*Node, error) {
 	n.restoreDamage(r)
 	n.beginStartWait()
 	n.log.restore(r)
+	n.branch.quietFrom = r.Commit + 1 - r.Quiet
 	if r.Committed != nil {
 		n.keepSum(r.Commit, r.Committed)
 	}
@@ -276,6 +277,9 @@ func (n *Node) carriedWake() Time {
 
 // nextWake returns the deadline of the earliest pending timer.
 func (n *Node) nextWake() Time {
+	if n.Yielded() {
+		return Never
+	}
 	if n.Obsolete() {
 		return n.identity.probeAt
 	}

@@ -52,7 +52,8 @@ func (n *Node) Places() (places []Place) {
 // log has none, and after a recovery or a restore, whose machines need not be those in the old log.
 func (n *Node) addressesOf(m Member) []string {
 	addresses := []string{m.Address}
-	if m.Address != "" && !n.identity.genesis.AwaitsReturn(n.members.Membership, m.Name) {
+	awaited := m.Incarnation.IsZero() && m.ID != 0 && slices.Contains(n.identity.genesis.Returning, m.Name)
+	if m.Address != "" && !awaited && !n.identity.genesis.AwaitsReturn(n.members.Membership, m.Name) {
 		return addresses
 	}
 	for _, s := range n.members.configured {

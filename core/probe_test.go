@@ -22,5 +22,5 @@ func TestProbe_IsAddressedToNoDiskInParticular(t *testing.T) {
 	}
 	require.Equal(t, SeatSet(0b110), asked)
 	s.step(Deliver{Envelope{From: 2, To: 0, FromInc: Incarnation{3}, Msg: &Probe{}}})
-	require.Equal(t, []Envelope{{From: 0, To: 2, FromInc: Incarnation{1}, ToInc: Incarnation{3}, Msg: blank}}, s.eff.SendAfterSync)
+	require.Equal(t, []Envelope{{From: 0, To: 2, FromInc: Incarnation{1}, ToInc: Incarnation{3}, QuietFrom: 1, Msg: blank}}, s.eff.SendAfterSync)
 }

@@ -30,6 +30,10 @@ type applicant struct {
 	// set of voters, and its applied index must be at most alpha (the pipeline depth) behind its
 	// target, which is the current commit index if there is no recent report.
 	caughtUp bool
+	// imported is the highest Envelope.Imported that a node with this name has reported, and importedAt is the time
+	// of that report. A copy that fails and starts again therefore does not count as progress.
+	imported   uint64
+	importedAt Time
 }
 
 // promotions holds the master's state for membership changes. It is reset for every ballot.
@@ -133,6 +137,10 @@ func (n *Node) onReport(env *Envelope, m *Report) {
 	a.disk = env.FromInc
 	a.seenAt = n.now
 	a.checkedAt = n.members.Instance
+	if env.Imported > a.imported {
+		a.imported = env.Imported
+		a.importedAt = n.now
+	}
 	a.caughtUp = env.Epoch == n.members.Epoch && m.Applied+n.alpha() >= a.commit
 	if a.caughtUp || n.now >= a.commitAt.Add(n.targetLifetime(a, env.Branch.Commit)) {
 		a.commit = n.learner.commit
@@ -246,7 +254,7 @@ func (n *Node) mayProposeMembers() bool {
 
 // tickPromotions proposes the membership changes that the master makes automatically. It updates
 // addresses and disks, and gives a vote to waiting nodes that are ready. If necessary, it first proposes a
-// checkpoint, so that the digest of a waiting node's data can be verified.
+// checkpoint, so that the digest of a waiting node's data can be verified. It also ends the wait of a forming cluster.
 func (n *Node) tickPromotions() {
 	if !n.proposer.promotions.due || !n.mayProposeMembers() {
 		return
@@ -261,6 +269,7 @@ func (n *Node) tickPromotions() {
 			return
 		}
 	}
+	n.endForming()
 }
 
 // proposeForVote proposes the promotion of the named applicant, or else the checkpoint that is needed to verify its

@@ -245,7 +245,7 @@ func TestFirstBoot_IsRefusedIfTheStoreOrTheFileNamesACluster(t *testing.T) {
 }
 
 // The image elects itself at once, so it has a branch of its own when it meets the other voters.
-func TestRejoin_AnImageOfTheOnlyVoterStopsTheCluster(t *testing.T) {
+func TestRejoin_AnImageOfTheOnlyVoterYields(t *testing.T) {
 	c := bootstrapped(t, "a")
 	a := c.hosts[0]
 	rollBack := c.image(a)
@@ -260,7 +260,8 @@ func TestRejoin_AnImageOfTheOnlyVoterStopsTheCluster(t *testing.T) {
 	c.chosen = shared
 	rollBack()
 	c.run(3 * testLease)
-	require.Equal(t, []string{"a", "b", "c"}, c.stopped())
+	require.Equal(t, []string{"a"}, c.yielded())
+	require.Empty(t, c.stopped())
 }
 
 func TestRejoin_IsRefusedForANodeThatCouldNotVoteAtOnce(t *testing.T) {

@@ -65,10 +65,10 @@ func (p *proposer) check(commit Instance) {
 
 // FreeSlots returns the number of values that may be proposed now, which is the free space in the
 // pipeline window. It returns 0 unless this node is a master whose barrier is chosen. It also
-// returns 0 during a leadership transfer or a change of voters, and while a digest mismatch is
-// unresolved.
+// returns 0 during a leadership transfer or a change of voters, while a digest mismatch is
+// unresolved, and while the cluster is forming.
 func (n *Node) FreeSlots() int {
-	if !n.acceptsValues() {
+	if !n.acceptsValues() || n.Forming() {
 		return 0
 	}
 	window := n.proposer.pace.window()

@@ -74,6 +74,8 @@ type Restored struct {
 	UnverifiedCopy bool
 	// Committed is the value chosen at instance Commit, or nil if the log does not hold it.
 	Committed Value
+	// Quiet is the number of instances at the end of the committed log that are known to be control entries.
+	Quiet Instance
 	// Entries contains the accepted entry with the highest ballot for each instance above Commit,
 	// in ascending order and without gaps.
 	Entries []Entry

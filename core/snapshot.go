@@ -154,6 +154,7 @@ func (n *Node) adoptSnapshot(in Installed) bool {
 	more := in.Through > n.learner.commit
 	if more {
 		n.setCommit(in.Through)
+		n.branch.quietFrom = in.Through + 1
 	}
 	n.saveHardState()
 	n.trace(Event{Action: ActInstall, Instance: in.Through})

@@ -97,9 +97,10 @@ func (n *Node) MasterUntil() Time {
 // remains valid for a full period after all other voters have failed.
 //
 // The result may be in the past. It is 0 if no master is known, or if this node is a master that is
-// not serving reads or has too few voters left that are able to vote.
+// not serving reads or has too few voters left that are able to vote. It is also 0 while the cluster is forming.
 func (n *Node) ProgressUntil() Time {
-	if n.Master() == NoSeat || n.proposer.role == RoleMaster && (n.LeaseEnd() == 0 || !n.electionQuorum().Met(n.votesLeft())) {
+	stuck := n.proposer.role == RoleMaster && (n.LeaseEnd() == 0 || !n.electionQuorum().Met(n.votesLeft()))
+	if n.Master() == NoSeat || stuck || n.Forming() {
 		return 0
 	}
 	period := n.cfg.LeasePeriod
@@ -142,8 +143,11 @@ func (n *Node) HighestKnownCommit() Instance {
 // are likely to be served soon. This is true for a master, unless its recent elections failed to
 // commit anything. It is also true while a former master seeks re-election, either with client
 // requests still pending or directly after a change of voters. If a slow disk prolongs that
-// campaign, clients are sent elsewhere.
+// campaign, clients are sent elsewhere. It is false while the cluster is forming.
 func (n *Node) AcceptsRequests() bool {
+	if n.Forming() {
+		return false
+	}
 	return n.proposer.role == RoleMaster && n.election.failedElections == 0 || len(n.proposer.carried) > 0 && n.now < n.proposer.carriedUntil ||
 		n.proposer.role == RoleCandidate && n.proposer.ballot == n.members.resumedBallot && n.now < n.usualDeadline()
 }

@@ -16,6 +16,9 @@ import (
 //	becomes obsolete, durably
 //	Obsolete, to every old member that it reaches and to the successor
 //
+// That is the whole rule once the successor may have acknowledged an update. Until then the recovery may be a
+// mistake, so it fences only old members that have no master, and these inform no other (see yield.go).
+//
 // An obsolete node never votes, leads or sends data again. Node.Step ignores most of its inputs, and the
 // host drops its other messages (see SentWhenObsolete). The host compares its log with the recovery point,
 // and either replaces it with an empty node or leaves it in this state.
@@ -60,13 +63,17 @@ const (
 	conflictID MemberID = math.MaxUint32
 	// replacedID marks a node that has stopped because a recovered cluster has replaced its own.
 	replacedID = conflictID - 1
+	// fencedID is like replacedID while the recovered cluster is not known to have any update.
+	fencedID = conflictID - 2
+	// yieldedID marks a node whose history has given way to another one.
+	yieldedID = conflictID - 3
 )
 
 // MarksObsolete reports whether id, as the void member ID of a log, shows that the node is obsolete.
-func (id MemberID) MarksObsolete() bool { return id >= replacedID }
+func (id MemberID) MarksObsolete() bool { return id >= yieldedID }
 
 // MarksConflict reports whether id, as the void member ID of a log, shows that a conflict has stopped the node.
-func (id MemberID) MarksConflict() bool { return id == conflictID }
+func (id MemberID) MarksConflict() bool { return id == conflictID || id == yieldedID }
 
 // RefusedObsolete is the key in the result of Node.Refused that counts messages from members of a
 // cluster that this one has replaced.
@@ -150,7 +157,8 @@ func (n *Node) handleSuccession(env *Envelope) bool {
 		n.inviteFormerMember(env)
 	}
 	_, isNotice := env.Msg.(*Obsolete)
-	if n.Obsolete() && !isNotice && !env.Cluster.IsZero() {
+	silent := n.Yielded() || n.acceptor.voidID == fencedID && env.Cluster == n.dataCluster()
+	if n.Obsolete() && !isNotice && !env.Cluster.IsZero() && !silent {
 		n.sendToDisk(env.From, env.FromInc, n.Notice())
 	}
 	return n.Obsolete() || isNotice
@@ -164,7 +172,10 @@ func (n *Node) handleSuccession(env *Envelope) bool {
 func (n *Node) onAncestorMessage(env *Envelope) {
 	n.countRefusal(RefusedObsolete)
 	m, isNotice := env.Msg.(*Obsolete)
+	identity, _ := env.Msg.(*Identity)
 	switch {
+	case identity != nil && !identity.Outlives.IsZero():
+		n.onOutlived(env, identity.Outlives)
 	case !isNotice:
 		n.sendGenesis(env)
 	case m.HasExtraUpdates && (m.Successor == n.Cluster() || n.identity.genesis.Ancestor(m.Successor) != nil):
@@ -174,7 +185,7 @@ func (n *Node) onAncestorMessage(env *Envelope) {
 
 // sendGenesis sends this cluster's genesis to the sender of env, which belongs to another cluster.
 func (n *Node) sendGenesis(env *Envelope) {
-	n.sendToDisk(env.From, env.FromInc, &Identity{Genesis: n.identity.genesis})
+	n.sendToDisk(env.From, env.FromInc, n.describeCluster())
 }
 
 // noteRecovery examines a message for news of a recovery.
@@ -198,11 +209,7 @@ func (n *Node) noteRecovery(env *Envelope) {
 		switch {
 		case m.Genesis == nil:
 		case m.Genesis.Ancestor(own) != nil:
-			n.becomeObsolete(replacedID)
-			s.cluster = m.Genesis.Cluster
-			s.genesis = m.Genesis
-			s.via = env.From
-			s.viaDisk = env.FromInc
+			n.meetSuccessor(env, m.Genesis)
 		case n.isSibling(m.Genesis):
 			n.meetSibling(env, m)
 		}
@@ -216,10 +223,12 @@ func (n *Node) noteUnmergedNode(e UnmergedNode) {
 	}
 }
 
-// becomeObsolete permanently ends this node's participation in its cluster. mark is conflictID or replacedID.
-// A master gives up its lease in the same Step.
+// becomeObsolete permanently ends this node's participation in its cluster. The first mark stays, except
+// that replacedID can follow fencedID. A master gives up its lease in the same Step.
 func (n *Node) becomeObsolete(mark MemberID) {
-	if n.Obsolete() {
+	assert(mark.MarksObsolete(), "the mark of an obsolete node voids every member ID")
+	confirms := n.acceptor.voidID == fencedID && mark == replacedID
+	if n.Obsolete() && !confirms {
 		return
 	}
 	n.stepDown()
@@ -244,7 +253,7 @@ func (n *Node) onHasExtraUpdates(in HasExtraUpdates) {
 // responses lead to a notice for the old members and to the genesis of the successor. The probes
 // are frequent at first, because the node may soon be replaced by an empty one.
 func (n *Node) tickObsolete() {
-	if n.now < n.identity.probeAt {
+	if n.now < n.identity.probeAt || n.Yielded() {
 		return
 	}
 	s := &n.succession

@@ -115,6 +115,7 @@ func TestRecovery_OldMembersBecomeObsoleteDurablyAndNotifyTheirPeers(t *testing.
 	c := bootstrapped(t, "a b c")
 	c.stopAll()
 	c.recoverOn(c.hosts[0], Recovery{Alone: true})
+	c.update()
 	c.start(c.hosts[1])
 	c.until("b is fenced", testLease/10, c.hosts[1].node.Obsolete)
 	c.run(testLease)
@@ -131,11 +132,15 @@ func TestRecovery_OldMembersBecomeObsoleteDurablyAndNotifyTheirPeers(t *testing.
 	require.Nil(t, c.master())
 }
 
-func TestRecovery_AServingOldMasterStopsAtOnce(t *testing.T) {
+func TestRecovery_AServingOldMasterStopsAtOnceForASuccessorWithAnUpdate(t *testing.T) {
 	c := bootstrapped(t, "a b c")
 	old := c.elect()
 	survivor := c.followers()[0]
+	c.isolate(survivor)
 	c.recoverOn(survivor, Recovery{Alone: true})
+	c.run(3 * testLease)
+	c.write(survivor, "new", 1)
+	c.connectAll()
 	c.until("the old master is fenced", testLease/5+10*c.latency, old.node.Obsolete)
 	require.Zero(t, old.node.LeaseEnd())
 	require.Equal(t, NoSeat, old.node.Master())

@@ -182,8 +182,11 @@ func (r *Replica) requestTimeout() time.Duration { return RequestTimeout(r.node.
 func (r *Replica) retryInterval() time.Duration { return r.cfg.Core.LeasePeriod / 5 }
 
 // destination returns the node to which requests should be forwarded, or core.NoSeat if there is
-// none. A new master queues requests even before it holds the lease.
+// none. A new master queues requests even before it holds the lease, but that of a forming cluster takes none.
 func (r *Replica) destination() core.Seat {
+	if r.node.Forming() {
+		return core.NoSeat
+	}
 	if r.Leads() {
 		return r.cfg.Core.Self
 	}

@@ -72,10 +72,10 @@ func (r *Replica) electionGrace() time.Duration {
 }
 
 // freshUntil returns the time at which this node's state becomes stale, or 0 if the state is not
-// readable or has never been current.
+// readable or has never been current, and while the cluster is forming.
 func (f *freshness) freshUntil() core.Time {
 	until := f.until
-	if until == 0 || !f.r.readable() {
+	if until == 0 || !f.r.readable() || f.r.node.Forming() {
 		return 0
 	}
 	return max(until, until.Add(f.r.electionGrace()))

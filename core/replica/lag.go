@@ -130,6 +130,8 @@ func (l *lag) send(now core.Time) {
 		switch env := &l.r.output.Send[i]; env.Msg.(type) {
 		case *core.Renew, *core.ReportReply:
 			env.Applied = l.r.applier.applied
+		case *core.Report:
+			env.Imported = l.r.installer.entries
 		case *core.HeartbeatReply:
 			if l.state != catchingUp && l.r.readable() {
 				env.Lag = l.at(now)

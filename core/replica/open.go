@@ -216,6 +216,7 @@ func restore(cfg Config, d disk.Disk, sm StateMachine, log *tlog.Log, opened *tl
 	opened.Restored.Joins = opened.StoreKept || incidents.file.joins
 	opened.Restored.Solitude = incidents.file.solitude
 	opened.Restored.Committed = chosenValue(log, opened.Restored.Commit)
+	opened.Restored.Quiet = countQuiet(log, opened.Restored.Commit)
 	marked, err := findMarker(d, cfg.Dir)
 	if err != nil {
 		return nil, err
@@ -258,6 +259,19 @@ func chosenValue(log *tlog.Log, i core.Instance) core.Value {
 		return nil
 	}
 	return entries[0].Value
+}
+
+// maxQuiet limits the number of entries that countQuiet reads. It covers many restarts and changes of voters.
+const maxQuiet = 1000
+
+// countQuiet returns the value of core.Restored.Quiet. It blocks.
+func countQuiet(log *tlog.Log, commit core.Instance) (quiet core.Instance) {
+	for ; quiet < maxQuiet; quiet++ {
+		if v := chosenValue(log, commit-quiet); v == nil || v.IsBatch() {
+			break
+		}
+	}
+	return quiet
 }
 
 // Recovery returns human-readable notes on the findings and repairs made while opening the log. The

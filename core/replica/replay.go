@@ -86,7 +86,7 @@ func (p *replay) awaitsMaster(now core.Time) bool {
 	node := p.r.node
 	reached := node.Master() != core.NoSeat || node.Role() >= core.RoleCandidate
 	stalled := now >= p.stalledAt && p.r.applier.applied >= node.HighestKnownCommit()
-	return reached && !p.blank && !stalled
+	return reached && !p.blank && !stalled && !node.Forming()
 }
 
 // due returns the time at which the node stops waiting for a master, or core.Never.

@@ -144,6 +144,8 @@ func (s *succession) whyObsolete() Wait {
 	switch {
 	case s.state != comparisonIdle:
 		return Wait{Reason: WaitObsoleteComparing, Successor: s.successor}
+	case s.r.node.Yielded():
+		return Wait{Reason: WaitYielded}
 	case s.r.node.Notice().ReportsConflict():
 		return Wait{Reason: WaitConflict}
 	case s.successor.IsZero():
@@ -175,12 +177,13 @@ func unmergedIncident(e core.UnmergedNode) Incident {
 		"That node is fenced and keeps its files. Next: see its status, and keep its directories until you have examined them", e.Name, e.Cluster)}
 }
 
-// ServeAlone lets the survivor of a recovered, restored or cloned cluster elect itself without waiting for the
+// ServeAlone lets the survivor of a recovered, restored or cloned cluster serve without waiting for the
 // other voters (see core.ServeAlone). It also lets a node serve that the calls of another cluster hold back. The
 // Response is delivered immediately. Its error is a *Refused if neither applies.
 func (r *Replica) ServeAlone(now core.Time, tag any) {
 	response := Response{Tag: tag}
-	if _, needed := r.node.AwaitedVoters(); needed > 0 || r.node.HeldBackByCall() {
+	_, needed := r.node.AwaitedVoters()
+	if needed > 0 || r.node.Forming() && r.Leads() || r.node.HeldBackByCall() {
 		r.step(now, core.ServeAlone{})
 		r.incidents.noteSolitude(now)
 	} else {
@@ -199,6 +202,8 @@ type Ancestry struct {
 	// then describes the node.
 	Obsolete bool
 	Notice   core.Obsolete
+	// Yielded is true if the node is obsolete because another history continues (see core.Node.Yielded).
+	Yielded bool
 	// Branch summarizes the chosen entries of an obsolete node, and UpdatedAt is the time of its last update,
 	// or 0 if that is unknown. An operator chooses between two branches by these.
 	Branch    core.Branch
@@ -216,6 +221,7 @@ func (s *succession) describe(_ core.Time, status *Status) {
 	if notice := s.r.node.Notice(); notice != nil {
 		status.Ancestry.Obsolete = true
 		status.Ancestry.Notice = *notice
+		status.Ancestry.Yielded = s.r.node.Yielded()
 		status.Ancestry.Branch = s.r.node.Branch()
 		status.Ancestry.UpdatedAt = s.r.archiving.clock.Time
 	}

@@ -9,7 +9,8 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// announceRecovery notifies node k that its cluster was recovered on another node as r describes.
+// announceRecovery notifies node k that its cluster was recovered on another node as r describes, and has
+// acknowledged an update since.
 func (b *bench) announceRecovery(k int, r core.Recovery) {
 	node := b.nodes[k]
 	survivor := core.Seat((k + 1) % len(b.nodes))
@@ -26,7 +27,7 @@ func (b *bench) announceRecovery(k int, r core.Recovery) {
 	g, _, err := r.Found()
 	require.NoError(b.t, err)
 	node.Deliver(b.now, core.Envelope{From: survivor, To: core.Seat(k), Cluster: g.Cluster, FromInc: r.Survivor.Incarnation,
-		ToInc: node.cfg.Core.Incarnation, Version: core.Version, Msg: &core.Identity{Genesis: g}})
+		ToInc: node.cfg.Core.Incarnation, Version: core.Version, QuietFrom: g.Start + 2, Msg: &core.Identity{Genesis: g}})
 }
 
 func TestSuccession_ANodeJoinsOnlyIfItHasNoExtraUpdates(t *testing.T) {

@@ -34,12 +34,14 @@ const (
 	WaitFirstVoter          WaitReason = "first boot, another voter bootstraps"
 	WaitConfirmation        WaitReason = "first boot, confirmations missing" // Names
 	WaitVoters              WaitReason = "recovered, voters missing"         // Count of the Names must join
+	WaitForming             WaitReason = "recovered, copies missing"         // Count of the Names must vote, and all that are copying
 	WaitStarting            WaitReason = "just started"                      // Names have not responded
 )
 
 // These reasons concern the node's place in the cluster.
 const (
 	WaitConflict          WaitReason = "obsolete, two branches exist"
+	WaitYielded           WaitReason = "obsolete, another history continues"
 	WaitObsoleteComparing WaitReason = "obsolete, comparing logs" // Successor
 	WaitObsoleteUnreached WaitReason = "obsolete, recovered cluster not reached"
 	WaitObsoleteUnmerged  WaitReason = "obsolete, holds further updates" // Detail is the text of the Incident
@@ -86,6 +88,7 @@ func (r *Replica) waitingFor(now core.Time) Wait {
 	missing := n.Missing()
 	awaited := n.Awaited()
 	absent, needed := n.AwaitedVoters()
+	withoutVote, votesNeeded := n.MissingVotes()
 	listening, caller := n.Listening()
 	switch {
 	case r.Reopening():
@@ -159,6 +162,8 @@ func (r *Replica) waitingFor(now core.Time) Wait {
 		return Wait{Reason: WaitStarting, Names: n.Unanswered()}
 	case n.Master() == core.NoSeat && n.Refused()[core.RefusedOtherIncarnation] > 0:
 		return Wait{Reason: WaitOtherIncarnation}
+	case n.Forming():
+		return Wait{Reason: WaitForming, Names: withoutVote, Count: votesNeeded}
 	case len(awaited) > 0:
 		return Wait{Reason: WaitDatacentres, Names: awaited}
 	case r.forwarder.failing(now):

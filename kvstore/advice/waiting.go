@@ -63,12 +63,18 @@ var waitTexts = map[replica.WaitReason]string{
 		"start this node with --bootstrap-without {csv}",
 	replica.WaitVoters: "this node was recovered or restored, and elects no master until it has been joined " +
 		"by {count} of the voters {names}. Next: start them with empty directories. " + ServeAlone("{node}"),
+	replica.WaitForming: "this cluster was created from existing data, and serves no client until enough voters have " +
+		"a copy. These do not vote yet: {names}. It needs {count} more, and then waits for the copies that still advance. " +
+		"Next: run arakoon status, which shows their progress",
 	replica.WaitStarting: "this node has just started and votes after a response from {names}, or after one " +
 		"lease period",
 
 	replica.WaitConflict: "this node has stopped, because its cluster has two conflicting histories: it serves " +
 		"nothing and keeps its files. Next: run arakoon status, which lists the histories and the command that " +
 		"keeps each one",
+	replica.WaitYielded: "this node has stopped, because its history conflicts with another one that continues. It has " +
+		"acknowledged no update since the two parted, serves nothing and keeps its files. Next: stop it, move its " +
+		"directories to a safe place, and start it with empty ones. To replace a cluster that serves, stop that cluster first",
 	replica.WaitObsoleteComparing: "this node is fenced, because its cluster was recovered as {successor}: it joins " +
 		"that cluster automatically unless it holds updates beyond the recovery point",
 	replica.WaitObsoleteUnreached: "this node is fenced, because its cluster was replaced by arakoon cluster recover " +

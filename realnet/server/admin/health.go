@@ -156,8 +156,11 @@ func (s *Server) whyExcluded(st *replica.Status) string {
 }
 
 // readFailing fails if a consistent read can be neither served nor redirected to a master.
-// Read-only nodes and learners always pass, because they serve reads from their local state.
+// Read-only nodes and learners always pass, because they serve reads from their local state, except in a forming cluster.
 func readFailing(s *Server, st *replica.Status) string {
+	if st.Members.Forming() {
+		return advice.Waiting(st)
+	}
 	if st.Role == core.RoleLearner || s.cfg.ReadOnly || st.Master != "" || native.AwaitsReelection(st) || s.backend.Leased() {
 		return ""
 	}
