@@ -68,6 +68,12 @@ func (m Membership) founder() *Member {
 // Forming is Membership.Forming for the committed membership. It is false while the node has no data.
 func (n *Node) Forming() bool { return n.members.Forming() }
 
+// LacksFirstCopy reports whether this node has joined a cluster that was created from existing data, and has not
+// received that data yet.
+func (n *Node) LacksFirstCopy() bool {
+	return n.identity.genesis != nil && n.learner.commit < n.identity.genesis.Start
+}
+
 // MissingVotes returns the intended voters of a forming cluster that do not vote yet, and how many of them must
 // vote before the cluster serves. If needed is 0, the master only waits for the copies that still advance.
 func (n *Node) MissingVotes() (absent []string, needed int) {

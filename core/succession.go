@@ -75,6 +75,9 @@ func (id MemberID) MarksObsolete() bool { return id >= yieldedID }
 // MarksConflict reports whether id, as the void member ID of a log, shows that a conflict has stopped the node.
 func (id MemberID) MarksConflict() bool { return id == conflictID || id == yieldedID }
 
+// MarksYielded reports whether id, as the void member ID of a log, shows that the node has yielded (see Node.Yielded).
+func (id MemberID) MarksYielded() bool { return id == yieldedID }
+
 // RefusedObsolete is the key in the result of Node.Refused that counts messages from members of a
 // cluster that this one has replaced.
 const RefusedObsolete = "sender belongs to the cluster before its recovery"
@@ -157,7 +160,7 @@ func (n *Node) handleSuccession(env *Envelope) bool {
 		n.inviteFormerMember(env)
 	}
 	_, isNotice := env.Msg.(*Obsolete)
-	silent := n.Yielded() || n.acceptor.voidID == fencedID && env.Cluster == n.dataCluster()
+	silent := n.Yielded() || n.FencedProvisionally() && env.Cluster == n.dataCluster()
 	if n.Obsolete() && !isNotice && !env.Cluster.IsZero() && !silent {
 		n.sendToDisk(env.From, env.FromInc, n.Notice())
 	}
@@ -227,7 +230,7 @@ func (n *Node) noteUnmergedNode(e UnmergedNode) {
 // that replacedID can follow fencedID. A master gives up its lease in the same Step.
 func (n *Node) becomeObsolete(mark MemberID) {
 	assert(mark.MarksObsolete(), "the mark of an obsolete node voids every member ID")
-	confirms := n.acceptor.voidID == fencedID && mark == replacedID
+	confirms := n.FencedProvisionally() && mark == replacedID
 	if n.Obsolete() && !confirms {
 		return
 	}

@@ -33,6 +33,17 @@ func (c claim) outranks(other claim) bool {
 // acknowledged no update since the two parted.
 func (n *Node) Yielded() bool { return n.acceptor.voidID == yieldedID }
 
+// FencedProvisionally reports whether this node is obsolete because of a successor that is not known to have any
+// update. The other members of this node's cluster may then still serve.
+func (n *Node) FencedProvisionally() bool { return n.acceptor.voidID == fencedID }
+
+// AheadOfSuccessor reports whether a recovery from this provisionally fenced node would keep all that its successor
+// is known to hold, and further updates.
+func (n *Node) AheadOfSuccessor() bool {
+	g := n.succession.genesis
+	return n.FencedProvisionally() && g != nil && n.Notice().HasExtraUpdates && g.keptOnly(n.dataCluster(), n.Branch())
+}
+
 // quietFrom returns an instance from which this node's log certainly holds no update.
 //
 // Accepted entries count too, because the master may have acknowledged one of them and then failed.

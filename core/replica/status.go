@@ -24,7 +24,7 @@ type Status struct {
 	// master or expects to be re-elected shortly. It is false on a master whose recent elections
 	// failed to commit anything.
 	AcceptsRequests bool
-	Master          string // name of the master, or empty if unknown
+	Master          string // name of the master, or empty if unknown and while the cluster is forming
 	MastersSeen     uint64 // number of elections since startup whose winner this node has seen
 	Ballot          core.Ballot
 	Promised        core.Ballot
@@ -212,7 +212,7 @@ func (r *Replica) Status(now core.Time) Status {
 	for _, a := range r.activities {
 		a.describe(now, &s)
 	}
-	if m := n.Master(); m != core.NoSeat {
+	if m := n.Master(); m != core.NoSeat && !n.Forming() {
 		s.Master = r.node.NameOf(m)
 	}
 	if left := n.LeaseEnd().Sub(now); left > 0 {

@@ -165,7 +165,8 @@ func (s *succession) unmergedText() string {
 	}
 	return fmt.Sprintf("this node is fenced, because its cluster was %s: it serves nothing and keeps its files, "+
 		"because %s. "+
-		"Next: stop it and move its directories to a safe place, since they may be the only copy of those updates "+
+		"Next: if the recovered cluster has not served yet, run arakoon status, which may name a step that keeps them. "+
+		"Otherwise stop it and move its directories to a safe place, since they may be the only copy of those updates "+
 		"(to read them, run arakoon cluster recover --clone on a copy, with a configuration file that gives "+
 		"every node a new address). "+
 		"It joins the recovered cluster when it is started with empty directories", how, s.exceeded[s.successor])
@@ -204,6 +205,8 @@ type Ancestry struct {
 	Notice   core.Obsolete
 	// Yielded is true if the node is obsolete because another history continues (see core.Node.Yielded).
 	Yielded bool
+	// Provisional and Ahead are the results of core.Node.FencedProvisionally and core.Node.AheadOfSuccessor.
+	Provisional, Ahead bool
 	// Branch summarizes the chosen entries of an obsolete node, and UpdatedAt is the time of its last update,
 	// or 0 if that is unknown. An operator chooses between two branches by these.
 	Branch    core.Branch
@@ -222,6 +225,8 @@ func (s *succession) describe(_ core.Time, status *Status) {
 		status.Ancestry.Obsolete = true
 		status.Ancestry.Notice = *notice
 		status.Ancestry.Yielded = s.r.node.Yielded()
+		status.Ancestry.Provisional = s.r.node.FencedProvisionally()
+		status.Ancestry.Ahead = s.r.node.AheadOfSuccessor()
 		status.Ancestry.Branch = s.r.node.Branch()
 		status.Ancestry.UpdatedAt = s.r.archiving.clock.Time
 	}

@@ -35,7 +35,8 @@ const (
 	WaitConfirmation        WaitReason = "first boot, confirmations missing" // Names
 	WaitVoters              WaitReason = "recovered, voters missing"         // Count of the Names must join
 	WaitForming             WaitReason = "recovered, copies missing"         // Count of the Names must vote, and all that are copying
-	WaitStarting            WaitReason = "just started"                      // Names have not responded
+	WaitFirstCopy           WaitReason = "recovered, no copy and no master"
+	WaitStarting            WaitReason = "just started" // Names have not responded
 )
 
 // These reasons concern the node's place in the cluster.
@@ -109,6 +110,8 @@ func (r *Replica) waitingFor(now core.Time) Wait {
 		return Wait{Reason: WaitMisplaced}
 	case needed > 0:
 		return Wait{Reason: WaitVoters, Names: absent, Count: needed}
+	case n.LacksFirstCopy() && n.Master() == core.NoSeat:
+		return Wait{Reason: WaitFirstCopy}
 	case n.Relocated() && n.Master() == core.NoSeat:
 		return Wait{Reason: WaitRelocated}
 	case n.Undecided() != nil:

@@ -55,14 +55,14 @@ groups:
           summary: '{{ $labels.node }} of {{ $labels.cluster }} is running but has lost its vote'
           description: 'Its disk is empty, corrupt or restored from an older copy. It regains its vote by itself while the cluster has a master. Next: run arakoon status. If there is no master, see "Loss of a majority" in docs/operations/recovery.md.'
 
-      # A conflict never ends by itself, not even after a restart. Nodes of release 0.3.0 have only the second metric.
+      # A conflict never ends by itself, not even after a restart.
       - alert: ArakoonHistoriesConflict
-        expr: max by (cluster) (arakoon_alarms{name="conflict"} or arakoon_conflicting_peers) > 0
+        expr: max by (cluster) (arakoon_alarms{name="conflict"}) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: 'Nodes of {{ $labels.cluster }} have stopped, because they hold conflicting histories'
-          description: 'Disks were restored from older copies, or the cluster was recovered twice. The nodes stay stopped until you choose a history. Keep all files. Next: start all members and run arakoon status, which lists each history and the command that keeps it. See "Rollback of a majority" in docs/operations/recovery.md.'
+          description: 'Disks were restored from older copies, or the cluster was recovered twice. A history without updates stops alone, and otherwise all nodes stay stopped until you choose one. Keep all files. Next: start all members and run arakoon status, which lists each history and the next step. See "Rollback of a majority" in docs/operations/recovery.md.'
 
       # A rolling restart changes the master at most once per node.
       - alert: ArakoonMasterChangesOften

@@ -26,9 +26,19 @@ const Diverged = "read its log, and keep the store file that it moves aside. It 
 
 // ServeAlone returns the sentence that names the override for a new cluster that waits for its voters.
 func ServeAlone(survivor string) string {
-	return "Only if those machines are gone or will stay off, let " + survivor + " serve without them: " +
-		"arakoon node serve-alone " + survivor
+	return "Only if those machines are gone or will stay off, let " + survivor + " serve without them, although " +
+		"one failed disk can then lose acknowledged updates: arakoon node serve-alone " + survivor
 }
+
+// StopFirst is the step for an operator whose recovered or restored cluster has yielded, or would yield.
+const StopFirst = "To replace a cluster that serves, which gives up its updates, stop all of its nodes first, and then " +
+	"recover or restore again"
+
+// StartOver is the last resort for a cluster that was created from existing data, if every node with that data is lost.
+const StartOver = "stop all nodes and start over from the source of the data, which gives up any update that this " +
+	"cluster has acknowledged. After a conversion or etcdutl snapshot restore, that source is the directory member.etcd " +
+	"of each node. Otherwise it is the backup, or the files from before the recovery: " +
+	`see "Loss of the first node" in docs/operations/recovery.md`
 
 // waitTexts holds the text of each reason. Waiting replaces the words in braces.
 var waitTexts = map[replica.WaitReason]string{
@@ -64,23 +74,27 @@ var waitTexts = map[replica.WaitReason]string{
 	replica.WaitVoters: "this node was recovered or restored, and elects no master until it has been joined " +
 		"by {count} of the voters {names}. Next: start them with empty directories. " + ServeAlone("{node}"),
 	replica.WaitForming: "this cluster was created from existing data, and serves no client until enough voters have " +
-		"a copy. These do not vote yet: {names}. It needs {count} more, and then waits for the copies that still advance. " +
-		"Next: run arakoon status, which shows their progress",
+		"a copy. It needs {count} more of {names}, and also waits for every copy that advances. " +
+		"Next: run arakoon status, which shows the progress of the copies and how to end the wait",
+	replica.WaitFirstCopy: "this node has no copy of the data yet, and knows no master. Next: start the nodes that have " +
+		"the data, and run arakoon status. Only if all of them are lost, " + StartOver,
 	replica.WaitStarting: "this node has just started and votes after a response from {names}, or after one " +
 		"lease period",
 
 	replica.WaitConflict: "this node has stopped, because its cluster has two conflicting histories: it serves " +
 		"nothing and keeps its files. Next: run arakoon status, which lists the histories and the command that " +
 		"keeps each one",
-	replica.WaitYielded: "this node has stopped, because its history conflicts with another one that continues. It has " +
-		"acknowledged no update since the two parted, serves nothing and keeps its files. Next: stop it, move its " +
-		"directories to a safe place, and start it with empty ones. To replace a cluster that serves, stop that cluster first",
+	replica.WaitYielded: "this node has stopped, because its history conflicts with another one that continues. Its log " +
+		"holds no update since the two parted. It serves nothing and keeps its files. Next: run arakoon status. If the " +
+		"other history has lost its majority, run arakoon cluster recover on one of the nodes that have not stopped. " +
+		"Once it has a master, stop this node, move its directories to a safe place, and start it with empty ones. " + StopFirst,
 	replica.WaitObsoleteComparing: "this node is fenced, because its cluster was recovered as {successor}: it joins " +
 		"that cluster automatically unless it holds updates beyond the recovery point",
 	replica.WaitObsoleteUnreached: "this node is fenced, because its cluster was replaced by arakoon cluster recover " +
 		"or arakoon restore: it serves nothing, keeps its files, and has not reached the recovered cluster since it " +
-		"started. Next: start it with a configuration file that lists a node of that cluster, or shut it down. It " +
-		"ignores nodes that it knows as removed: if the cluster was recovered on such a node, move this node's " +
+		"started. Next: start it with a configuration file that lists a node of that cluster, or shut it down. If the " +
+		"recovery was given up and no cluster serves, run arakoon cluster recover on a fenced node. If the old " +
+		"cluster still serves, or was recovered on a node that this one knows as removed, move this node's " +
 		"directories to a safe place and start it with empty ones",
 	replica.WaitObsoleteUnmerged: "{detail}",
 	replica.WaitRemoved: "this node was removed from the cluster and receives no data. Next: shut it down once the " +

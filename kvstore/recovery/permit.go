@@ -52,10 +52,13 @@ func (p *Plan) Permit(responses []Response) error {
 		own := r.Cluster == p.Cluster.String() || p.Cluster.IsZero()
 		switch {
 		case r.Cluster == "", r.Stopped:
+		case r.Applied > 0 && p.Findings[0].Yielded:
+			return fmt.Errorf("%w: %s has yielded to another history, and %s is running and may hold acknowledged updates that these files lack. Next: to keep them, run arakoon status. If the running nodes must be given up, stop them first",
+				ErrRefused, p.opts.Survivor.Name, r.Node)
 		case r.Serving && !own && p.genesis.Matches(r.Cluster):
 			return errReplacedIsRunning(p.opts.Survivor.Name, r.Cluster, r.Node)
 		case r.Serving && p.genesis.Matches(r.Cluster):
-			return fmt.Errorf("%w: %s is the master of a working majority (cluster_incarnation %s). Next: start %s, which repairs itself from its peers. If the running nodes must be given up, stop them first",
+			return fmt.Errorf("%w: %s is the master of a working majority (cluster_incarnation %s). Next: start %s, which repairs itself from its peers or reports why it cannot. If the running nodes must be given up, stop them first",
 				ErrRefused, r.Node, r.Cluster, p.opts.Survivor.Name)
 		case r.Serving || !own && !p.genesis.Matches(r.Cluster):
 			return fmt.Errorf("%w: %s already belongs to a recovered or different cluster (cluster_incarnation %s, and these files have %v). Next: start %s, which joins that cluster or reports why it cannot. If that cluster must be given up, stop its nodes first",
@@ -155,7 +158,7 @@ func workingMajority(responses []Response, cluster string) (voters []string) {
 
 func errReplacedIsRunning(survivor, cluster string, nodes ...string) error {
 	return fmt.Errorf("%w: the old cluster has a working majority (cluster_incarnation %s, reported by %s), but an earlier recovery has already replaced the files of %s. "+
-		"Starting %[4]s with these files FENCES that majority, and the recovered cluster lacks its newer updates. "+
+		"The recovered cluster lacks its newer updates. Starting %[4]s with these files stops %[4]s, or FENCES that majority if it has no master at that moment. "+
 		"Next: to keep the running cluster, move the directories of %[4]s to a safe place and start it with empty ones. If the running nodes must be given up, stop them first",
 		ErrRefused, cluster, strings.Join(nodes, ", "), survivor)
 }

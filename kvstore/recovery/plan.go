@@ -108,8 +108,9 @@ type Finding struct {
 	LogProblem   string        // why the log is unusable, or empty if it is usable
 	StoreProblem string        // why the store is unusable, or empty if it is usable
 	// Obsolete is true if the node has learned that a recovered cluster has replaced its own, or that a second
-	// branch exists. Conflict is true in the latter case.
-	Obsolete, Conflict bool
+	// branch exists. Conflict is true in the latter case, and Yielded if the node has stopped so that the other
+	// branch can continue.
+	Obsolete, Conflict, Yielded bool
 	// Gaps describes the parts of the log whose contents are unknown.
 	Gaps []string
 }

@@ -156,6 +156,7 @@ func (p *Plan) indexLogs(above core.Instance) error {
 		f.Promised = log.Promised
 		f.Obsolete = log.Forgotten.MarksObsolete()
 		f.Conflict = log.Forgotten.MarksConflict()
+		f.Yielded = log.Forgotten.MarksYielded()
 		f.Gaps = log.Gaps
 	}
 	return nil
@@ -203,7 +204,7 @@ func (p *Plan) identify() error {
 	}
 	p.Through = max(p.Through, p.Chosen)
 	if p.Through == 0 {
-		return fmt.Errorf("there is nothing to recover: %s", p.problems())
+		return fmt.Errorf("there is nothing to recover: %s. Next: run arakoon status, which names the node to recover from", p.problems())
 	}
 	if p.genesis == nil {
 		p.genesis = &core.Genesis{ClusterID: p.opts.ClusterID, Cluster: p.Cluster, Rule: p.opts.Rule}

@@ -60,10 +60,18 @@ type Health struct {
 	Conflicts []string `json:"conflicts,omitempty"`
 	// History describes the log of a fenced node. It is nil for any other node.
 	History *History `json:"history,omitempty"`
-	// AwaitedVoters lists the voters that have not joined a recovered or restored cluster. The node elects no
-	// master until JoinsNeeded of them have. Both are zero if the node does not wait for voters.
+	// AwaitedVoters lists the voters that have not joined a converted, recovered or restored cluster. The node elects
+	// no master until JoinsNeeded of them have. Both are zero if the node does not wait for voters.
 	AwaitedVoters []string `json:"awaited_voters,omitempty"`
 	JoinsNeeded   int      `json:"joins_needed,omitempty"`
+	// Forming is true during the wait that follows, in which the cluster serves no client until enough voters have
+	// a copy of the data. Only the master then sets AwaitedVoters and JoinsNeeded, which count the missing votes.
+	// JoinsNeeded is 0 if it waits only for copies that still advance.
+	Forming bool `json:"forming,omitempty"`
+	// NoCopy is true if the node has joined such a cluster, and has not received the data yet.
+	NoCopy bool `json:"no_copy,omitempty"`
+	// CopiedPercent is the part of an unfinished snapshot that the node has received.
+	CopiedPercent uint64 `json:"copied_percent,omitempty"`
 	// Problems describes the faults that have no field of their own, each followed by the operator's next
 	// step if there is one.
 	Problems []string `json:"problems,omitempty"`
@@ -83,6 +91,12 @@ type Health struct {
 type History struct {
 	// Conflict is true if the node has stopped because two histories exist, and knows of no recovery since.
 	Conflict bool `json:"conflict"`
+	// Yielded is true if another history continues, because this log holds no update since the two parted.
+	Yielded bool `json:"yielded,omitempty"`
+	// Provisional is true if the node was fenced by a recovered cluster that is not known to have any update. Ahead
+	// is true if its log also holds all that the recovery has kept, and further updates.
+	Provisional bool `json:"provisional,omitempty"`
+	Ahead       bool `json:"ahead,omitempty"`
 	// UpdatedAt is the time of the last update in the log, or zero if that is unknown.
 	UpdatedAt time.Time `json:"updated_at,omitzero"`
 	// Branch contains the node's commit index and identifies its elections, in the encoding of core.EncodeBranch.

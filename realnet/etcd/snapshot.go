@@ -11,6 +11,7 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
@@ -89,7 +90,7 @@ func (s *Server) snapshot(ctx context.Context, stream pb.Maintenance_SnapshotSer
 // admitSnapshot authorizes the caller, and returns an instance that includes every acknowledged
 // update.
 func (s *Server) admitSnapshot(ctx context.Context) (core.Instance, error) {
-	view, err := s.view(ctx, false)
+	view, err := s.snapshotView(ctx)
 	if err != nil {
 		if denied := s.authorizeSnapshot(ctx); denied != nil {
 			return 0, denied
@@ -102,6 +103,15 @@ func (s *Server) admitSnapshot(ctx context.Context) (core.Instance, error) {
 	}
 	_, err = spaceOf(view)
 	return view.Applied(), err
+}
+
+// snapshotView returns a linearizable view. It does not wait for an election if the node has been without a master
+// for some time, because the caller's timeout would hide the error that names the alternative.
+func (s *Server) snapshotView(ctx context.Context) (*kvstore.View, error) {
+	if !s.followsMasterOnceStarted(ctx) && s.node.Status().Master == "" {
+		return nil, rpctypes.ErrGRPCNoLeader
+	}
+	return s.view(ctx, false)
 }
 
 // authorizeSnapshot checks the caller's role against this node's latest policy.
@@ -177,7 +187,8 @@ func snapshotError(err error) error {
 			"or run arakoon backup create, which needs no space on the node"
 	case errors.Is(err, replica.ErrUnconfirmed), errors.Is(err, replica.ErrNoBackupState):
 		code = codes.FailedPrecondition
-		next = "use another node. If the cluster has no master, arakoon backup create --allow-stale saves the state that a node has"
+		next = "use another node. If the cluster has no master, arakoon backup create --allow-stale saves the state that a node " +
+			"has, in a file for arakoon restore. To continue from this node's files, stop it and run arakoon cluster recover"
 	case errors.Is(err, mvcc.ErrRestoring):
 		code = codes.FailedPrecondition
 		next = "restore a backup whose etcd key space is complete"

@@ -167,7 +167,7 @@ func responseOf(m *clusterinfo.Membership) recovery.Response {
 	if h := m.Health; h != nil {
 		r.Votes = h.Vote == core.VoteCounts.String() && !h.Damaged && !h.LostFile
 		r.Applied = core.Instance(h.Applied)
-		r.AwaitsVoters = h.JoinsNeeded > 0
+		r.AwaitsVoters = len(h.AwaitedVoters) > 0
 	}
 	if m.Health.StoppedByConflict() {
 		r.Stopped = true

@@ -147,13 +147,14 @@ func nodeServeAloneCommand(a *term.App) *cobra.Command {
 	return &cobra.Command{
 		Use:   "serve-alone NODE",
 		Short: "Let a recovered or restored node serve without the other voters",
-		Long: `After "arakoon cluster recover" or "arakoon restore", NODE elects no master until a
-majority of the voters has joined it. This command ends that wait, and returns once
-NODE is the master. The other voters can still join later.
+		Long: `After a recovery, a restore or a conversion from etcd, NODE serves no client until a
+majority of the voters has joined it and copied the data. This command ends that wait,
+and returns once NODE serves. "arakoon status" names the node that waits. The other
+voters can still join later.
 
 Use it only if the machines of the other voters are gone or will stay off. If they
 run with their old data, or with another recovery or restore, two clusters may accept
-updates.
+updates. Until they have a copy, one failed disk can lose acknowledged updates.
 
 The command also lets a node that lists only itself start or keep a new cluster,
 although another cluster calls it as a member.

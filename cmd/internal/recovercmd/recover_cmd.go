@@ -56,10 +56,11 @@ needs free space for one copy of the store. The old files are renamed and kept.
 Both key spaces, users and roles are kept. etcd revisions jump ahead and their
 history is compacted. If the command is interrupted, repeat it.
 
-Start NODE afterwards, and the other nodes with empty directories. NODE elects no
-master until a majority of the former voters has joined it, so that no second
-cluster can accept updates. If those machines are gone, pass --alone, or run
-"arakoon node serve-alone" once NODE is waiting.
+Start NODE afterwards, and the other nodes with empty directories. NODE serves no
+client until a majority of the former voters has joined it and copied the data. If
+those machines are gone, pass --alone, or run "arakoon node serve-alone" once NODE
+is waiting. To replace a cluster that serves, stop all of its nodes first. NODE
+otherwise stops when it meets that cluster.
 
 --from adds a copy of another node's directory. Its log entries and the readable
 parts of its store are merged in. Data that is unreadable in every copy is given up

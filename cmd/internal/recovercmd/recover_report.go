@@ -115,7 +115,7 @@ func awaitedLines(g *core.Genesis) []string {
 		return []string{survivor + " serves at once, without waiting for the other voters."}
 	}
 	return []string{
-		fmt.Sprintf("%s elects no master until it has been joined by %d of the voters %s.",
+		fmt.Sprintf("%s serves no client until it has been joined by %d of the voters %s, and they have copied the data.",
 			survivor, g.Awaited, strings.Join(g.Returning, ", ")),
 		advice.ServeAlone(survivor),
 	}
@@ -167,7 +167,7 @@ func (r *recoverReport) printResumed() error {
 	}
 	fmt.Fprintln(w, "An earlier recovery was interrupted after it had renamed old files. This was a dry run, and nothing was changed.")
 	if r.result.Parent() != nil {
-		fmt.Fprintf(w, "Starting %s would complete it without asking the members, and would fence every old member that it reaches.\n", r.node.Name)
+		fmt.Fprintf(w, "Starting %s would complete it without asking the members, and would fence the old members that have no master.\n", r.node.Name)
 	}
 	fmt.Fprintln(w, "Next: repeat this command with --yes, which completes it.")
 	return w.Flush()
@@ -350,7 +350,7 @@ func (r *recoverReport) lostLines() []string {
 	case p.Unstarted() != nil:
 		return append(lines, "These files come from an earlier recovery or restore. Any update that it gave up stays lost.")
 	case p.Obsolete():
-		return append(lines, "This cluster has been recovered before. All updates of that recovered cluster are lost, and its nodes must stay off.")
+		return append(lines, "This cluster has been recovered before. Any update that the recovered cluster has acknowledged is lost, and its nodes must stay off.")
 	case p.Complete():
 		return append(lines, "No acknowledged update is lost, because no majority could acknowledge one without these logs.")
 	case dc != "":
@@ -397,7 +397,7 @@ func describeLoss(l kvstore.Loss) string {
 }
 
 // stayOff returns the voters that could continue the old branch without the survivor. A running node is
-// no such voter, because it either has stopped for good or will be fenced as soon as the survivor starts.
+// no such voter, because it either has stopped for good or has no master and is fenced when the survivor starts.
 func (r *recoverReport) stayOff() []string {
 	voters := r.plan.Voters()
 	switch earlier := r.plan.Unstarted(); {
@@ -415,6 +415,9 @@ func (r *recoverReport) stayOff() []string {
 	})
 }
 
+const yieldWarning = "If the old cluster still has a master, the new one stops when they meet, unless it has accepted an update. " +
+	"To replace a cluster that serves, stop all of its nodes first."
+
 func (r *recoverReport) stayOffLines(names []string) []string {
 	if len(names) == 0 {
 		return nil
@@ -423,6 +426,7 @@ func (r *recoverReport) stayOffLines(names []string) []string {
 		fmt.Sprintf("%s, if they still have their old disks, until they can reach the recovered %s.", strings.Join(names, ", "), r.node.Name),
 		"An old majority that reaches no member of the new cluster cannot be stopped, and would accept writes.",
 		"That includes nodes of an older release, because the new cluster refuses their protocol version.",
+		yieldWarning,
 	}
 }
 

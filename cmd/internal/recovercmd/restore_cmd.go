@@ -54,7 +54,7 @@ They copy the data and become voters by themselves. Do not run the command on th
 other machines, because each run creates a separate cluster. Members and addresses
 come from the configuration file.
 
-The node elects no master until a majority of the configured voters has joined it.
+The node serves no client until a majority of the configured voters has copied the data.
 If those machines are gone, pass --alone, or run "arakoon node serve-alone" once the
 node is waiting.
 
@@ -75,8 +75,8 @@ a copy, run "arakoon init HOST" on its machine, and install the bundle without f
 
 With --replace the result is the successor of the original: it fences the old nodes
 that it reaches, and continues the archive. --replace is refused while the original
-or a successor has a master. With any SOURCE, it also reads the configured
-backup_destination to find successors and revocations.
+or a successor has a master, so stop that cluster first. With any SOURCE, it also
+reads the configured backup_destination to find successors and revocations.
 
 If access control is off in the backup and the configuration uses TLS, either --admin
 or --no-users is required, unless the file sets initial_admin. The command exits with

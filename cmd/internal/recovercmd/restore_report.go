@@ -129,6 +129,7 @@ func (r *restoreRun) clusterLines() []string {
 			fmt.Sprintf("cluster_incarnation %v is the successor of %v. It fences the old nodes that it reaches, and may continue their archive.", g.Cluster, parent.Cluster),
 			"Old nodes that hold later updates keep their files, and join only once their directories are empty.",
 			"Keep the old nodes off until they can reach the new cluster. An old majority that cannot would accept writes.",
+			yieldWarning,
 		}
 	}
 	if r.source.Etcd != nil {

@@ -24,6 +24,10 @@ func LogChanges(log *slog.Logger, was, is *replica.Status) {
 	if why := advice.Waiting(is); why != "" && why != advice.Waiting(was) && why != advice.Repair(is) {
 		log.Warn(msgWaiting, "node", is.Name, "reason", why)
 	}
+	if a := &is.Ancestry; a.Obsolete && !was.Ancestry.Obsolete {
+		log.Error("this node has stopped and keeps its history", "node", is.Name, "cluster_incarnation", is.Cluster.String(),
+			"commit", a.Branch.Commit, "accepted", is.Last, "last_update", historyOf(a).UpdatedAt, "conflicts_with", is.ConflictingPeers)
+	}
 	logIncidents(log, was, is)
 	logRepair(log, is.Name, "log", &was.Repair.Log, &is.Repair.Log)
 	logRepair(log, is.Name, "store", &was.Repair.Store, &is.Repair.Store)
@@ -160,6 +164,8 @@ func logMember(log *slog.Logger, was *core.Member, is core.Member) {
 	switch {
 	case was == nil && is.ID == 0:
 		log.Info("a learner was added", "address", is.Address)
+	case is.ID != 0 && is.Incarnation.IsZero() && (was == nil || was.ID == 0):
+		log.Warn("an absent member counts as a voter from now on, and votes once it has a copy of the data")
 	case was == nil || was.ID == 0 && is.ID != 0:
 		log.Info("a member has become a voter", "member_id", is.ID, "disk", is.Incarnation.String())
 	case is.ID == 0 && was.ID != 0:

@@ -30,8 +30,10 @@ func (s *Server) health(st *replica.Status) *clusterinfo.Health {
 		Backup: s.backupHealth(&st.Archive), Incidents: incidentKinds(st), Conflicts: st.ConflictingPeers,
 		Clock: advice.Clock(&st.Clock), Loads: publicLoads(vitals.Loads, time.Now()),
 		Problems: s.problems(st, &vitals), Differences: st.Protocol.Differences, FailedChecks: s.failedChecks(st),
-		History: historyOf(&st.Ancestry)}
-	if st.Wait.Reason == replica.WaitVoters {
+		History: historyOf(&st.Ancestry), Forming: st.Wait.Reason == replica.WaitForming,
+		NoCopy:        st.Ancestry.Genesis != nil && st.Applied < st.Ancestry.Genesis.Start,
+		CopiedPercent: 100 * st.Install.Entries / max(1, st.Install.TotalEntries)}
+	if st.Wait.Reason == replica.WaitVoters || h.Forming && st.Role == core.RoleMaster {
 		h.AwaitedVoters = st.Wait.Names
 		h.JoinsNeeded = st.Wait.Count
 	}
@@ -43,7 +45,7 @@ func historyOf(a *replica.Ancestry) *clusterinfo.History {
 	if !a.Obsolete {
 		return nil
 	}
-	h := &clusterinfo.History{Conflict: a.Notice.ReportsConflict(),
+	h := &clusterinfo.History{Conflict: a.Notice.ReportsConflict(), Yielded: a.Yielded, Provisional: a.Provisional, Ahead: a.Ahead,
 		Branch: core.EncodeBranch(core.Branch{Commit: a.Branch.Commit, Lineage: a.Branch.Lineage})}
 	if a.UpdatedAt != 0 {
 		h.UpdatedAt = a.UpdatedAt.Time().UTC()

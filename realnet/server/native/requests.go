@@ -258,7 +258,7 @@ func (v *Server) checkMaster() (name string, ok bool) {
 	}
 	st := v.backend.Status()
 	switch {
-	case st.Role == core.RoleMaster || st.AcceptsRequests || st.Master == v.cfg.Name || v.serving():
+	case st.Role == core.RoleMaster && !st.Members.Forming() || st.AcceptsRequests || st.Master == v.cfg.Name || v.serving():
 		return "", true
 	case st.Master == "":
 		return wire.MsgNone, false

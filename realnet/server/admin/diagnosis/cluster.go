@@ -9,7 +9,7 @@
 //	verdict.go    the overall result
 //	findings.go   the Finding type, and the list of checks in priority order
 //	master.go     cluster-wide checks: master, datacentres, membership and versions
-//	histories.go  conflicting histories, and a recovered cluster that waits for its voters
+//	histories.go  conflicting histories, and a new cluster that waits for its voters
 //	nodes.go      per-node checks
 //	backup.go     checks and description of continuous backup
 //	outage.go     whether the cluster works without certain voters

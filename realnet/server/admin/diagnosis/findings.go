@@ -47,7 +47,7 @@ type check func(c *Cluster) []Finding
 // checks lists all checks. Findings of equal severity are shown in this order, which puts causes
 // before their effects.
 var checks = []check{
-	awaitedVoters, conflicts, otherClusters,
+	awaitedVoters, conflicts, yieldedHistories, otherClusters,
 	eachHealth(diverged), eachHealth(repairing), noMaster, awaitedDatacentres, eachHealth(diskLow),
 	eachHealth(sizeExceeded),
 	eachHealth(incidents), reported(Critical, fenced),

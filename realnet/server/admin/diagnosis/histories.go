@@ -24,17 +24,18 @@ func conflicting(a, b *Report) bool {
 		slices.Contains(a.Health().Conflicts, b.Name) || slices.Contains(b.Health().Conflicts, a.Name)
 }
 
-// histories groups the nodes that a conflict has stopped. A log that is a prefix of several histories is listed
-// with the longest of them.
-func (c *Cluster) histories() (all []history) {
-	var stopped []*Report
-	conflict := slices.ContainsFunc(c.Nodes, func(r Report) bool { return r.Health().StoppedByConflict() })
-	for i := range c.Nodes {
-		// A node that has stopped while it ran release 0.3.0 has not recorded the reason.
-		if r := &c.Nodes[i]; conflict && r.Health() != nil && r.Health().History != nil && r.Response.ReplacedBy == "" {
-			stopped = append(stopped, r)
-		}
+// fence returns the description of a fenced node's log, or the zero value for any other node.
+func (r *Report) fence() clusterinfo.History {
+	if h := r.Health(); h != nil && h.History != nil {
+		return *h.History
 	}
+	return clusterinfo.History{}
+}
+
+// histories groups the fenced nodes that satisfy the predicate. A log that is a prefix of several histories is listed
+// with the longest of them.
+func (c *Cluster) histories(holds func(r *Report) bool) (all []history) {
+	stopped := c.filter(holds)
 	slices.SortStableFunc(stopped, func(a, b *Report) int {
 		return cmp.Compare(branchOf(b).Commit, branchOf(a).Commit)
 	})
@@ -79,9 +80,9 @@ func (h history) keep() string {
 // conflicts reports the nodes that have stopped because two histories exist. If another node serves or has been
 // recovered, the choice has been made, and the stopped nodes only have to join it.
 func conflicts(c *Cluster) (all []Finding) {
-	histories := c.histories()
+	histories := c.histories(func(r *Report) bool { return r.fence().Conflict && !r.fence().Yielded })
 	chosen := c.names(func(r *Report) bool {
-		return r == c.master() || r.Response != nil && (r.Response.Serving || r.Health().JoinsNeeded > 0)
+		return r == c.master() || r.Response != nil && (r.Response.Serving || len(r.Health().AwaitedVoters) > 0)
 	})
 	if len(histories) > 0 && len(chosen) == 0 {
 		all = append(all, Finding{Severity: Critical,
@@ -103,6 +104,21 @@ func conflicts(c *Cluster) (all []Finding) {
 	return all
 }
 
+// yieldedHistories reports the nodes that have stopped so that another history can continue. They may be a majority,
+// in which case emptying them would not restore the service.
+func yieldedHistories(c *Cluster) (all []Finding) {
+	for _, h := range c.histories(func(r *Report) bool { return r.fence().Yielded }) {
+		next := emptyAdvice(h.names()) + ". " + advice.StopFirst
+		if c.master() == nil {
+			next = "first give the other history a master, with arakoon cluster recover on one of its nodes if it has " +
+				"lost its majority. Then " + emptyAdvice(h.names())
+		}
+		summary := h.String() + ". It has yielded to another history, because it holds no update since the two parted"
+		all = append(all, Finding{Warning, summary, next, h.names()})
+	}
+	return all
+}
+
 func emptyAdvice(names []string) string {
 	return fmt.Sprintf("stop %s, move %s directories to a safe place, and start %s with empty ones",
 		list(names), pluralize(names, "its", "their"), pluralize(names, "it", "them"))
@@ -112,30 +128,79 @@ func emptyAdvice(names []string) string {
 // The nodes that have already joined that cluster do not know of the wait.
 func (c *Cluster) waitingSurvivor() *clusterinfo.Membership {
 	for _, r := range c.Nodes {
-		if c.belongs(&r) && r.Health().JoinsNeeded > 0 {
+		if c.belongs(&r) && len(r.Health().AwaitedVoters) > 0 {
 			return r.Response
 		}
 	}
 	return nil
 }
 
-// awaitedVoters reports a recovered or restored cluster that waits for a majority of its voters.
+// awaitedVoters reports a converted, recovered or restored cluster that waits for its voters. That cluster has
+// acknowledged no update, so an old cluster that serves or holds more is the first choice.
 func awaitedVoters(c *Cluster) []Finding {
 	survivor := c.waitingSurvivor()
 	if survivor == nil {
 		return nil
 	}
-	awaited := survivor.Health.AwaitedVoters
-	next := "start " + list(awaited) + " with empty directories"
+	f := Finding{Severity: Critical, Summary: c.describeWait(survivor), Nodes: survivor.Health.AwaitedVoters}
+	isFormer := func(r *Report) bool {
+		return r.Response != nil && slices.Contains(survivor.Ancestors, r.Response.Cluster)
+	}
+	serving := c.names(func(r *Report) bool { return isFormer(r) && r.Response.Serving })
+	ahead := c.histories(func(r *Report) bool { return isFormer(r) && r.fence().Ahead })
+	switch {
+	case len(serving) > 0:
+		f.Summary += ". The former cluster still serves, with the master " + serving[0]
+		f.Next = "to keep all acknowledged updates, " + emptyAdvice(c.names(c.belongs)) + ". " + advice.StopFirst
+	case len(ahead) > 0:
+		f.Summary += fmt.Sprintf(". It holds the data through instance %d, and lacks updates of the former cluster. %v",
+			survivor.Health.Applied, ahead[0])
+		f.Next = fmt.Sprintf("stop %s and, %s. That loses no acknowledged update. The following steps give up the "+
+			"updates that %s lacks: %s", list(c.names(c.belongs)), ahead[0].keep(), survivor.Source, c.joinAdvice(survivor))
+	default:
+		f.Next = c.joinAdvice(survivor)
+	}
+	return []Finding{f}
+}
+
+// describeWait states what the survivor waits for, and how far the copies of the awaited voters have come.
+func (c *Cluster) describeWait(survivor *clusterinfo.Membership) string {
+	h := survivor.Health
+	if !h.Forming {
+		return fmt.Sprintf("There is no master: %s was recovered or restored, and waits until it has been joined "+
+			"by %d of the voters %s", survivor.Source, h.JoinsNeeded, list(h.AwaitedVoters))
+	}
+	var copies []string
+	for _, r := range c.filter(func(r *Report) bool { return slices.Contains(h.AwaitedVoters, r.Name) }) {
+		copies = append(copies, r.Name+" "+c.copyProgress(r))
+	}
+	return fmt.Sprintf("It was created from existing data, and serves no client until enough voters have a copy. "+
+		"%s needs %d more, and also waits for every copy that advances: %s", survivor.Source, h.JoinsNeeded, list(copies))
+}
+
+func (c *Cluster) copyProgress(r *Report) string {
+	switch {
+	case !c.belongs(r):
+		return "is absent"
+	case r.Health().NoCopy:
+		return fmt.Sprintf("has copied %d%%", r.Health().CopiedPercent)
+	default:
+		return "has a copy that is being verified"
+	}
+}
+
+// joinAdvice returns the steps that let the survivor serve.
+func (c *Cluster) joinAdvice(survivor *clusterinfo.Membership) string {
+	absent := c.names(func(r *Report) bool { return slices.Contains(survivor.Health.AwaitedVoters, r.Name) && !c.belongs(r) })
 	occupied := c.names(func(r *Report) bool {
-		m := r.Response
-		return slices.Contains(awaited, r.Name) && m != nil && m.Cluster != "" && m.Cluster != survivor.Cluster
+		return slices.Contains(absent, r.Name) && r.Response != nil && r.Response.Cluster != ""
 	})
+	next := "start " + list(absent) + " with empty directories"
 	if len(occupied) > 0 {
 		next = fmt.Sprintf("%s %s other data. To keep the data of %s instead, %s",
 			list(occupied), pluralize(occupied, "holds", "hold"), survivor.Source, emptyAdvice(occupied))
+	} else if len(absent) == 0 || survivor.Health.JoinsNeeded == 0 {
+		next = "wait. If a copy does not advance, read the log of its node"
 	}
-	summary := fmt.Sprintf("There is no master: %s was recovered or restored, and waits until it has been joined "+
-		"by %d of the voters %s", survivor.Source, survivor.Health.JoinsNeeded, list(awaited))
-	return []Finding{{Critical, summary, next + ". " + advice.ServeAlone(survivor.Source), awaited}}
+	return next + ". " + advice.ServeAlone(survivor.Source)
 }

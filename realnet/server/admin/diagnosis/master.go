@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
 
@@ -53,8 +54,9 @@ func otherClusters(c *Cluster) (all []Finding) {
 		case c.replaced(m.Cluster):
 			all = append(all, Finding{Critical,
 				fmt.Sprintf("%s belongs to the former cluster %s and is not fenced yet", r.Name, m.Cluster),
-				"stop the nodes of " + m.Cluster + " and keep their files, or let them reach the messaging port of a " +
-					"recovered node. The recovered cluster lacks any updates that they accept", []string{r.Name}})
+				"let it reach the messaging port of a recovered node, so that one of the two clusters stops. To give up " +
+					"the updates that only the former cluster has, stop the nodes of " + m.Cluster + " and keep their files",
+				[]string{r.Name}})
 		case !c.belongs(&r) && !c.replaced(c.Local.Cluster):
 			all = append(all, Finding{Critical,
 				fmt.Sprintf("%s (%s) and %s (%s) belong to different clusters, and each may hold data that the other lacks",
@@ -66,12 +68,13 @@ func otherClusters(c *Cluster) (all []Finding) {
 	return all
 }
 
-// replaced reports whether any node knows that a recovered cluster has replaced the given one.
+// replaced reports whether any node knows that a recovered cluster has replaced the given one. A recovered cluster
+// that has yielded replaces nothing, although it may have fenced some nodes provisionally.
 func (c *Cluster) replaced(incarnation string) bool {
 	return slices.ContainsFunc(c.Nodes, func(r Report) bool {
 		m := r.Response
-		return m != nil && (slices.Contains(m.Ancestors, incarnation) ||
-			m.Fenced && !m.Health.StoppedByConflict() && m.Cluster == incarnation)
+		return m != nil && (slices.Contains(m.Ancestors, incarnation) && !r.fence().Yielded ||
+			m.Fenced && !r.fence().Conflict && !r.fence().Provisional && m.Cluster == incarnation)
 	})
 }
 
@@ -110,11 +113,27 @@ func (c *Cluster) majorityAdvice() string {
 		return "follow the advice about " + list(running) + pluralize(running, ", which is", ", which are") + " still running"
 	}
 	missing := c.names(func(r *Report) bool { return absent(r) && !slices.Contains(running, r.Name) })
+	yielded := c.names(func(r *Report) bool { return r.Voter && r.fence().Yielded })
+	if len(yielded) >= c.membership().Needed {
+		return "a majority has yielded to this history, so " + c.recoveryAdvice()
+	}
 	if available+len(running)+len(missing) < c.membership().Needed {
-		return `find the disks that last voted (one may not be mounted). If they are lost, stop the surviving node and run arakoon cluster recover on it: see "Loss of a majority" in docs/operations/recovery.md`
+		return "find the disks that last voted (one may not be mounted). If they are lost, " + c.recoveryAdvice()
 	}
 	return "bring back " + list(missing) + pluralize(missing, ", with its own disk", ", each with its own disk") +
-		". If that is impossible, stop a surviving node and run arakoon cluster recover on it"
+		". If that is impossible, " + c.recoveryAdvice()
+}
+
+// recoveryAdvice returns the step that continues the cluster without a majority. It names the running node that holds
+// the most, because the others may have no data at all.
+func (c *Cluster) recoveryAdvice() string {
+	holders := c.filter(func(r *Report) bool { return c.belongs(r) && !r.Response.Fenced && !r.Health().NoCopy })
+	if len(holders) == 0 {
+		return "no running node has the data. Start any other member that may have a copy. If there is none, " + advice.StartOver
+	}
+	best := slices.MaxFunc(holders, func(a, b *Report) int { return cmp.Compare(a.Health().Applied, b.Health().Applied) })
+	return fmt.Sprintf(`stop %s and run arakoon cluster recover on it, which shows what may be lost: see "Loss of a `+
+		`majority" in docs/operations/recovery.md`, best.Name)
 }
 
 // idleStandby reports a recovered cluster with fewer than three voters whose former voters are down while

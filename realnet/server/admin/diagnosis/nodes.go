@@ -124,10 +124,11 @@ func withoutVote(name string, h *clusterinfo.Health, next string) *Finding {
 
 // waiting returns the reason why a node cannot participate fully.
 // It skips the causes that other checks report: a lost vote, a diverged state,
-// and datacentres or voters for which the cluster waits.
+// datacentres or voters for which the cluster waits, and a missing copy of the data.
 func waiting(m *clusterinfo.Membership) []string {
 	h := m.Health
-	if h.Waiting == h.Repair || h.VoteLost || h.Diverged || h.Undecided != 0 || len(h.Awaited)+h.JoinsNeeded > 0 {
+	if h.Waiting == h.Repair || h.VoteLost || h.Diverged || h.Undecided != 0 || len(h.Awaited)+h.JoinsNeeded > 0 ||
+		h.Forming || h.NoCopy && m.Master == "" {
 		return nil
 	}
 	return []string{h.Waiting}
