@@ -155,7 +155,7 @@ func awaitedVoters(c *Cluster) []Finding {
 	case len(ahead) > 0:
 		f.Summary += fmt.Sprintf(". It holds the data through instance %d, and lacks updates of the former cluster. %v",
 			survivor.Health.Applied, ahead[0])
-		f.Next = fmt.Sprintf("stop %s and, %s. That loses no acknowledged update. The following steps give up the "+
+		f.Next = fmt.Sprintf("stop %s and keep its files. Then, %s. That keeps all that both histories hold. The following steps give up the "+
 			"updates that %s lacks: %s", list(c.names(c.belongs)), ahead[0].keep(), survivor.Source, c.joinAdvice(survivor))
 	default:
 		f.Next = c.joinAdvice(survivor)

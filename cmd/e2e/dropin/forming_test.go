@@ -1,0 +1,116 @@
+//go:build e2e
+
+package dropin
+
+import (
+	"context"
+	"net/http"
+	"os"
+	"path/filepath"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	health "google.golang.org/grpc/health/grpc_health_v1"
+
+	"github.com/openvstorage/arakoon-go/cmd/e2e/internal/etcdcluster"
+	"github.com/openvstorage/arakoon-go/cmd/e2e/internal/harness"
+)
+
+// blockCopy keeps the member from copying the data, with a directory in the way of the file that it would write. The
+// directory is created again and again, because a starting node removes it.
+func (m *member) blockCopy(ctx context.Context) {
+	for harness.Sleep(ctx, time.Millisecond) == nil {
+		_ = os.Mkdir(filepath.Join(m.dir, m.name+".db.part"), 0o700) // fails if it exists
+	}
+}
+
+func (m *member) requireEtcdctlFails(args ...string) string {
+	m.t.Helper()
+	_, err := harness.Output("", etcdcluster.Etcdctl(m.t), append(args, "--endpoints", m.clients)...)
+	require.Error(m.t, err, "etcdctl %v on %s", args, m.name)
+	return err.Error()
+}
+
+func TestConversionAcknowledgesNothingOnOneDiskAndSurvivesTheLossOfItsFounder(t *testing.T) {
+	s := newSite(t, etcdcluster.Current, 3, "http")
+	s.startEtcd()
+	s.write()
+	snapshot := s.saveSnapshot()
+	s.stop()
+	s.restore(snapshot, s.members) // makes the first member the founder
+	founder, others := s.members[0], s.members[1:]
+	ctx, unblock := context.WithCancel(t.Context())
+	defer unblock()
+	for _, m := range others {
+		go m.blockCopy(ctx)
+	}
+	s.launchArakoon(s.members...)
+	founder.waitOutput("has copied 0%", "status")
+
+	for i, m := range s.members {
+		m.requireEtcdctlFails("put", "key", "refused", "--command-timeout=1s")
+		m.requireEtcdctlFails("endpoint", "health", "--command-timeout=1s")
+		for _, path := range []string{"/health", "/readyz"} {
+			response, err := http.Get(m.clients + path)
+			require.NoError(t, err)
+			require.NoError(t, response.Body.Close())
+			require.Equal(t, http.StatusServiceUnavailable, response.StatusCode, "%s of %s", path, m.name)
+		}
+		checked, err := health.NewHealthClient(s.conns[i]).Check(t.Context(), &health.HealthCheckRequest{})
+		require.NoError(t, err)
+		require.Equal(t, health.HealthCheckResponse_NOT_SERVING, checked.Status)
+		require.NotContains(t, m.log(), "ready to serve")
+	}
+	require.Zero(t, callUntilSuccess(t, pb.NewMaintenanceClient(s.conns[0]).Status, &pb.StatusRequest{}).Leader)
+	require.Contains(t, founder.requireEtcdctlFails("snapshot", "save", snapshot, "--command-timeout=3s"), "--allow-stale")
+
+	signalAndWait(syscall.SIGKILL, founder)
+	others[0].waitLog("member.etcd of each node")
+	others[0].waitOutput("no running node has the data", "status")
+	signalAndWait(syscall.SIGTERM, others...)
+	unblock()
+	for _, m := range others {
+		etcdcluster.UndoConversion(t, m.dir, "")
+	}
+	launchAs(s.release.Etcd(t), others...)
+	s.ledger.requireKept(t, s.conns[1])
+	others[0].etcdctl("put", "key", "through etcd")
+
+	s.launchArakoon(founder)
+	founder.waitOutput("is absent", "status")
+	founder.requireEtcdctlFails("put", "key", "refused", "--command-timeout=2s")
+}
+
+func TestAMemberThatReturnsToTheDiskOfItsSingleNodeClusterStopsAlone(t *testing.T) {
+	members := newMembers(t, 3, "http", "http")
+	first := members[0]
+	first.set("INITIAL_CLUSTER=" + first.name + "=" + first.peers)
+	start(first)
+	first.etcdctl("put", "key", "old")
+	signalAndWait(syscall.SIGTERM, first)
+	image := filepath.Join(t.TempDir(), "image")
+	require.NoError(t, os.CopyFS(image, os.DirFS(first.dir)))
+	start(first)
+	for i, m := range members[1:] {
+		first.etcdctl("member", "add", m.name, "--peer-urls", m.peers)
+		m.join(members[:i+1]...)
+		start(m)
+		first.waitVoters(i + 2)
+	}
+	first.etcdctl("put", "key", "new")
+
+	// The old disk elects itself while the others are down, which would otherwise inform it in time.
+	signalAndWait(syscall.SIGKILL, members...)
+	require.NoError(t, os.RemoveAll(first.dir))
+	require.NoError(t, os.Rename(image, first.dir))
+	require.NoError(t, os.Chmod(first.dir, 0o700))
+	start(first)
+	start(members[1:]...)
+	first.waitLog("this node has stopped and keeps its history")
+	require.Contains(t, members[1].etcdctl("get", "key"), "new")
+	members[1].etcdctl("put", "key", "newer")
+	members[1].waitOutput("It has yielded", "status")
+}
