@@ -212,6 +212,9 @@ func (n *Node) addLearner(o MemberRequest) Outcome {
 		return refusedBy(Obstacle{Kind: ObstacleAlreadyLearner, Node: name})
 	case m.Joining == name && m.Replaces == o.Old:
 		return n.pendingVote(name)
+	case m.Joining == name && o.Op == MemberOpPromote && o.Repeated:
+		// The first attempt has admitted a removed disk again, with which the node now replaces a voter.
+		return n.pendingVote(name)
 	case o.Op == MemberOpAdd && m.Replaces == "" && n.isConfiguredJoiner(name) && n.isConfiguredJoiner(m.Joining):
 		// The configuration file lists both new nodes, so wait for the current one to be added
 		// first.

@@ -183,6 +183,22 @@ func TestPlaces_ThePromotionOfASuccessorDoesNotBringBackTheRemovedDisk(t *testin
 	require.False(t, c.elect().node.members.records(old.name(), old.cfg.Incarnation))
 }
 
+func TestPlaces_ThePromotionOfARemovedDiskCompletesAReplacement(t *testing.T) {
+	c := bootstrapped(t, "a b c d")
+	f := c.followers()
+	old := f[0]
+	restart := c.retire(old)
+	successor := c.replaceMember(old, false)
+	successor.down = true
+	c.run(2 * testLease)
+	c.requestMembers(memberRequestOf(MemberOpReplace, old.name(), f[1].name()), nil)
+	restart()
+	c.run(2 * testLease)
+	c.must(MemberOpPromote, old.name(), "")
+	require.True(t, old.node.Voter())
+	require.Nil(t, c.elect().node.Membership().Find(f[1].name()))
+}
+
 func TestPlaces_ADelayedReportOfARemovedDiskDoesNotDisplaceItsSuccessor(t *testing.T) {
 	c := bootstrapped(t, "a b c")
 	old := c.followers()[0]

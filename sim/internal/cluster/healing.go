@@ -103,9 +103,10 @@ func (w *World) assistMembers() {
 		}
 	}
 	for _, n := range w.Nodes {
-		// A request to add the node waits for ever if the new voter has its removed disk again.
+		// A request to add the node waits for ever if it has its removed disk again.
 		o := w.Nemesis.PendingChange
-		if o != nil && o.Op == core.MemberOpAdd && o.concerns(n) && w.Voters().Has(n.Seat) && n.isRefusedAsRemoved() {
+		adds := o != nil && (o.Op == core.MemberOpAdd || o.Op == core.MemberOpReplace) && o.Node.Name == n.Name()
+		if adds && n.isRefusedAsRemoved() {
 			w.Nemesis.PendingChange = nil
 		}
 		if w.Nemesis.PendingChange == nil && n.MustRecover() && n.Retired() {
