@@ -117,7 +117,8 @@
 //	rollback.go, damage.go, undecided.go    disks that have lost promises or entries
 //	lineage.go, branch.go                   stopping the cluster when a rollback has created two branches
 //	ancestor.go, succession.go              recovered clusters, and stopping the members of the old one
-//	founding.go                             the voters for which a recovered cluster waits, and second recoveries
+//	founding.go                             the voters for which a recovered cluster waits before it serves
+//	yield.go                                which nodes stop when two histories meet
 //	startup.go                              what a starting voter learns from its peers before it votes or campaigns
 //	digests.go                              detection of diverged state machines
 //	space.go                                limiting old MVCC versions and discarding data when a disk is full
