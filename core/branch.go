@@ -136,7 +136,7 @@ func (n *Node) onConflict(env *Envelope) {
 		n.sendRemoval(env, false)
 	case env.ToInc != n.cfg.Incarnation, !n.Obsolete() && (lacksClaim || own.outranks(theirs)):
 		n.replyWithIdentity(env)
-	case theirs.outranks(own):
+	case own.yieldsTo(theirs):
 		n.stopForConflict(yieldedID, SeatSet(0).With(env.From))
 	default:
 		n.stopForConflict(conflictID, SeatSet(0).With(env.From))

@@ -197,7 +197,6 @@ func TestFounding_OfTwoSiblingsOnlyOneWithoutUpdatesYields(t *testing.T) {
 	}{
 		"both wait":         {},
 		"one serves":        {a: alone, yielded: []string{"b"}},
-		"both serve":        {a: alone, b: alone, stopped: []string{"a", "b"}},
 		"one has updates":   {a: alone, b: alone, writers: []int{1}, yielded: []string{"a"}},
 		"both have some":    {a: alone, b: alone, writers: []int{0, 1}, stopped: []string{"a", "b"}},
 		"one has kept more": {a: alone, b: Recovery{Alone: true, Skipped: []Instance{1}}, writers: []int{1}, stopped: []string{"a", "b"}},
@@ -224,8 +223,28 @@ func TestFounding_TheFirstOfTwoWaitingSiblingsToGetAMajorityStopsTheOther(t *tes
 	c.update()
 }
 
-func TestFounding_BothSiblingsStopEvenIfTheFirstResponsesAreLost(t *testing.T) {
+func TestFounding_ATieWithoutUpdatesSendsNoNotice(t *testing.T) {
 	c := recoveredTwice(t, Recovery{Alone: true}, Recovery{Alone: true})
+	c.cut = func(from, _ Seat, m Message) bool { return from == 0 && m.Kind() == KindIdentity }
+	c.run(3 * testLease)
+	c.connectAll()
+	c.run(3 * testLease)
+	require.Equal(t, []string{"a"}, c.yielded())
+	c.update()
+}
+
+// siblingsWithUpdates is like recoveredTwice for two clusters that have each acknowledged an update.
+func siblingsWithUpdates(t *testing.T) *cluster {
+	c := recoveredTwice(t, Recovery{Alone: true}, Recovery{Alone: true})
+	c.isolate(c.hosts[0])
+	c.write(c.hosts[0], "a", 1)
+	c.write(c.hosts[1], "b", 1)
+	c.connectAll()
+	return c
+}
+
+func TestFounding_BothSiblingsStopEvenIfTheFirstResponsesAreLost(t *testing.T) {
+	c := siblingsWithUpdates(t)
 	c.cut = func(from, _ Seat, m Message) bool { return from == 0 && m.Kind() == KindIdentity }
 	c.run(3 * testLease)
 	require.Equal(t, []string{"a"}, c.stopped())
@@ -235,7 +254,7 @@ func TestFounding_BothSiblingsStopEvenIfTheFirstResponsesAreLost(t *testing.T) {
 }
 
 func TestFounding_AStoppedSiblingDoesNotStopTheNextRecovery(t *testing.T) {
-	c := recoveredTwice(t, Recovery{Alone: true}, Recovery{Alone: true})
+	c := siblingsWithUpdates(t)
 	c.run(3 * testLease)
 	c.recoverOn(c.hosts[0], Recovery{Alone: true})
 	c.run(3 * testLease)

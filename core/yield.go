@@ -29,6 +29,10 @@ func (c claim) outranks(other claim) bool {
 	return !other.updates && (c.updates || c.rank > other.rank)
 }
 
+// yieldsTo is also true for two equal claims without updates. A notice would stop the other nodes of the same history,
+// which may hold an update that this one has yet to receive (TLA+ model HIMUT_tiestops).
+func (c claim) yieldsTo(other claim) bool { return !c.updates && !c.outranks(other) }
+
 // Yielded reports whether this node is obsolete because another history continues instead of its own, which had
 // acknowledged no update since the two parted.
 func (n *Node) Yielded() bool { return n.acceptor.voidID == yieldedID }
@@ -59,12 +63,12 @@ func (e *Envelope) mayHoldUpdateFrom(i Instance) bool {
 // branchClaims returns the claims of this node and of the sender, whose branch conflicts with this node's. Of two
 // branches without updates, the one with the newer voters continues.
 //
-// A node that has stopped for a conflict, or that refuses this node as removed, has already decided. Its
-// message gets two equal claims, and so does one that does not show where the branches have parted.
+// Both may have updates if the message does not show where they have parted, or if its sender has already stopped for
+// a conflict. A sender that refuses this node as removed will continue in any case, so it is never outranked.
 func (n *Node) branchClaims(env *Envelope) (own, theirs claim) {
 	barrier, known := n.Branch().partedAt(env.Branch)
-	if kind := env.Msg.Kind(); !known || kind == KindObsolete || kind == KindRemoval {
-		return own, theirs
+	if !known || env.Msg.Kind() == KindObsolete {
+		return claim{updates: true}, claim{updates: true}
 	}
 	claimOf := func(e *Envelope) claim {
 		// The master that chose the barrier has first chosen the entries that it had recovered, for no client. The
@@ -73,7 +77,7 @@ func (n *Node) branchClaims(env *Envelope) (own, theirs claim) {
 		if _, hasBarrier := e.Branch.Lineage.tagAt(barrier); !hasBarrier {
 			since -= min(since-1, n.identity.genesis.ChangeDelay())
 		}
-		return claim{updates: e.mayHoldUpdateFrom(since), rank: e.Epoch}
+		return claim{updates: e.mayHoldUpdateFrom(since) || e.Msg.Kind() == KindRemoval, rank: e.Epoch}
 	}
 	self := n.envelope(env.From, &Probe{})
 	return claimOf(&self), claimOf(env)
@@ -114,10 +118,11 @@ func (n *Node) meetSibling(env *Envelope, m *Identity) {
 	switch {
 	case n.Obsolete():
 		responds = responds && s.sibling == m.Genesis.Cluster
-	case theirs.outranks(own):
+	case theirs.rank == 0, own.outranks(theirs):
+	case own.yieldsTo(theirs):
 		n.becomeObsolete(yieldedID)
 		responds = false
-	case theirs.rank > 0 && !own.outranks(theirs):
+	default:
 		n.becomeObsolete(conflictID)
 		n.branch.conflicting = n.branch.conflicting.With(env.From)
 		s.sibling = m.Genesis.Cluster

@@ -117,6 +117,18 @@ func TestYield_AnAcceptedUpdateCounts(t *testing.T) {
 	require.Len(t, c.stopped(), 2)
 }
 
+func TestYield_ARemovedNodeStopsEvenIfItHasTheBetterClaim(t *testing.T) {
+	own := Restored{HardState: HardState{Promised: b1, Commit: 1}, Setting: EncodeSetting(nil, Setting{}.withBarrier(1, 7, 0))}
+	for quiet, mark := range map[Instance]MemberID{0: conflictID, 1: yieldedID} {
+		own.Quiet = quiet
+		s := newSolo(t, own)
+		env := s.withBranch(1, branchOf([]uint32{8, 0}), &Removal{Commit: 2})
+		env.QuietFrom = 1
+		s.step(Deliver{env})
+		require.Equal(t, mark, s.n.acceptor.voidID)
+	}
+}
+
 func TestBranch_ThePartingIsKnownOnlyAfterACommonBarrier(t *testing.T) {
 	a, b := branchOf([]uint32{1, 2, 3, 4}), branchOf([]uint32{1, 2, 8, 9})
 	for kept, known := range map[int]bool{4: true, 3: true, 2: false, 1: false} {
