@@ -184,14 +184,14 @@ func TestPlaces_ThePromotionOfASuccessorDoesNotBringBackTheRemovedDisk(t *testin
 }
 
 func TestPlaces_ThePromotionOfARemovedDiskCompletesAReplacement(t *testing.T) {
-	c := bootstrapped(t, "a b c d")
+	c := bootstrapped(t, "a b c")
 	f := c.followers()
 	old := f[0]
 	restart := c.retire(old)
 	successor := c.replaceMember(old, false)
 	successor.down = true
 	c.run(2 * testLease)
-	c.requestMembers(memberRequestOf(MemberOpReplace, old.name(), f[1].name()), nil)
+	c.requestMembers(memberRequestOf(MemberOpReplace, successor.name(), f[1].name()), nil)
 	restart()
 	c.run(2 * testLease)
 	c.must(MemberOpPromote, old.name(), "")
