@@ -213,6 +213,9 @@ type Ancestry struct {
 	UpdatedAt core.WallTime
 }
 
+// Conflict reports whether the node has stopped or yielded because two histories exist, and knows of no recovery since.
+func (a *Ancestry) Conflict() bool { return a.Yielded || a.Notice.ReportsConflict() }
+
 // AwaitsReturn reports whether the named learner in m was a voter before the recovery, so that the
 // master promotes it automatically.
 func (a *Ancestry) AwaitsReturn(m core.Membership, name string) bool {

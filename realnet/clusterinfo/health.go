@@ -103,5 +103,8 @@ type History struct {
 	Branch []byte `json:"branch"`
 }
 
+// Yielded reports whether the node has stopped so that another history can continue. h may be nil.
+func (h *Health) Yielded() bool { return h.StoppedByConflict() && h.History.Yielded }
+
 // StoppedByConflict reports whether the node has stopped because two histories exist. h may be nil.
 func (h *Health) StoppedByConflict() bool { return h != nil && h.History != nil && h.History.Conflict }

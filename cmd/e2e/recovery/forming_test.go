@@ -85,7 +85,7 @@ func TestRecoveredClusterServesOnlyOnceAMajorityHasTheData(t *testing.T) {
 		c.loseAllBut(node0)
 		c.StartNodes(node1, node2)
 		c.requireData()
-		t.Log(c.WaitForAdvice(`If arakoon_0, arakoon_1 or arakoon_2 fails, updates and consistent reads stop`))
+		c.WaitForAdvice(`If arakoon_0, arakoon_1 or arakoon_2 fails, updates and consistent reads stop`)
 		c.StartNodes(node3, node4)
 		c.requireHealed()
 	})
@@ -137,6 +137,7 @@ func TestMistakenRecoveryLosesNoAcknowledgedUpdate(t *testing.T) {
 		c.requireData()
 		out := c.WaitForAdvice(`degraded.*yielded.*stop ` + node2 + `, move its directories.*stop all of its nodes first`)
 		require.NotContains(t, out, "former cluster")
+		require.NotContains(t, c.MustRun("member", "list"), "former voter")
 		require.Contains(t, string(c.AdminPage(node2, "/metrics")), `arakoon_alarms{name="conflict"} 1`)
 
 		c.StopNodes(node2)

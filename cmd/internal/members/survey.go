@@ -120,10 +120,12 @@ func (s *Survey) isOurCluster(m *clusterinfo.Membership) bool {
 	return survey.Describes(m, s.file.ClusterIncarnation)
 }
 
-// isReplaced reports whether a node that responded belongs to a cluster that was recovered from m's.
+// isReplaced reports whether a node that responded belongs to a cluster that was recovered from m's, or if
+// m's node has yielded to another one. A node that has yielded replaces none.
 func (s *Survey) isReplaced(m *clusterinfo.Membership) bool {
 	for _, r := range s.responses {
-		if r.membership != nil && slices.Contains(r.membership.Ancestors, m.Cluster) {
+		continues := r.membership != nil && !r.membership.Health.Yielded()
+		if continues && (m.Health.Yielded() || slices.Contains(r.membership.Ancestors, m.Cluster)) {
 			return true
 		}
 	}

@@ -312,7 +312,7 @@ func (m *collector) files(c scrape, st *replica.Status, vitals *Vitals) {
 	c.flag(mAlarm, st.Install.Failing(), "snapshot")
 	c.flag(mAlarm, st.Vote.Lost(), "vote")
 	c.incidents(st)
-	c.flag(mAlarm, st.Ancestry.Notice.ReportsConflict(), "conflict")
+	c.flag(mAlarm, st.Ancestry.Conflict(), "conflict")
 	c.value(mConflicts, float64(len(st.ConflictingPeers)))
 	c.flag(mAlarm, st.DiskLow, "disk_low")
 	c.flag(mAlarm, st.DiskFull, "disk_full")

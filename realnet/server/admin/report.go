@@ -45,7 +45,7 @@ func historyOf(a *replica.Ancestry) *clusterinfo.History {
 	if !a.Obsolete {
 		return nil
 	}
-	h := &clusterinfo.History{Conflict: a.Notice.ReportsConflict(), Yielded: a.Yielded, Provisional: a.Provisional, Ahead: a.Ahead,
+	h := &clusterinfo.History{Conflict: a.Conflict(), Yielded: a.Yielded, Provisional: a.Provisional, Ahead: a.Ahead,
 		Branch: core.EncodeBranch(core.Branch{Commit: a.Branch.Commit, Lineage: a.Branch.Lineage})}
 	if a.UpdatedAt != 0 {
 		h.UpdatedAt = a.UpdatedAt.Time().UTC()

@@ -144,3 +144,68 @@ func TestAwaitedVoters_AreAlsoReportedByANodeThatHasJoined(t *testing.T) {
 		down(2), down(3), down(4))
 	requireCritical(t, c.Verdict(), "^There is no master: b was recovered or restored.* serve-alone b$")
 }
+
+// fence changes the description of the log of node i, which stop has stopped.
+func fence(i int, change func(h *clusterinfo.History)) event {
+	return health(i, func(h *clusterinfo.Health) { change(h.History) })
+}
+
+func yields(h *clusterinfo.History) { h.Yielded = true }
+
+func provisional(h *clusterinfo.History) {
+	h.Conflict = false
+	h.Provisional = true
+}
+
+func hasNoCopy(i, percent int) event {
+	return health(i, func(h *clusterinfo.Health) {
+		h.NoCopy = true
+		h.CopiedPercent = uint64(percent)
+	})
+}
+
+func TestYieldedHistories_DoNotReplaceTheClusterThatServes(t *testing.T) {
+	c := after(5, joined(4, "cc", original), stop(4, 9, 2), fence(4, yields), stop(3, 7, 1), fence(3, provisional))
+	v := FromOutside(c.Nodes).Verdict()
+	require.Equal(t, StateDegraded, v.State)
+	requireCritical(t, v, "^d reports: this node is fenced")
+	require.Regexp(t, "of e .* has yielded.* Next: stop e, move its .* stop all of its nodes first", v.Findings[1].String())
+}
+
+func TestYieldedHistories_AMajorityRequiresARecoveryFromTheNodeThatContinues(t *testing.T) {
+	c := after(3, stop(0, 9, 2), fence(0, yields), stop(1, 9, 2), fence(1, yields), joined(2, original))
+	v := FromOutside(c.Nodes).Verdict()
+	requireCritical(t, v, "a majority has yielded to this history, so stop c and run arakoon cluster recover")
+	require.Regexp(t, "^first give the other history a master.* Then stop a and b", v.Findings[1].Next)
+}
+
+func TestAwaitedVoters_TheStepThatKeepsAllUpdatesComesFirst(t *testing.T) {
+	ahead := func(h *clusterinfo.History) { h.Ahead = true }
+	for name, row := range map[string]struct {
+		events []event
+		want   string
+	}{
+		"the old cluster serves": {nil, "^to keep all acknowledged updates, stop c, move its directories"},
+		"fenced nodes hold more": {[]event{stop(0, 7, 1), fence(0, provisional), fence(0, ahead),
+			stop(1, 8, 1), fence(1, provisional), fence(1, ahead)},
+			"^stop c and keep its files.* recover b --yes.* give up the updates that c lacks: .* serve-alone c$"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := after(3, append(row.events, joined(2, "cc", original), awaits(2, 1, "a", "b"))...)
+			require.Regexp(t, row.want, FromOutside(c.Nodes).Findings()[0].Next)
+		})
+	}
+}
+
+func TestAwaitedVoters_TheProgressOfEachCopyIsShown(t *testing.T) {
+	forming := health(0, func(h *clusterinfo.Health) { h.Forming = true })
+	c := after(3, joined(0, "aa"), awaits(0, 1, "b", "c"), forming, joined(1, "aa"), hasNoCopy(1, 40), down(2))
+	requireCritical(t, c.Verdict(), "a needs 1 more.*: b has copied 40% and c is absent. Next: start c .* serve-alone a$")
+}
+
+func TestNoMaster_AdvisesARecoveryOnlyOnANodeWithData(t *testing.T) {
+	c := after(5, joined(0, original), joined(1, original), hasNoCopy(0, 0), down(2), down(3), down(4))
+	requireCritical(t, c.Verdict(), "stop b and run arakoon cluster recover")
+	hasNoCopy(1, 0)(c)
+	requireCritical(t, c.Verdict(), "no running node has the data.* member.etcd")
+}
