@@ -130,7 +130,9 @@ func (n *Node) provesConflict(env *Envelope) bool {
 func (n *Node) onConflict(env *Envelope) {
 	n.countRefusal(RefusedConflict)
 	_, barriersDiffer := n.Branch().barrierConflict(env.Branch)
-	lacksClaim := barriersDiffer && env.Msg.Kind().abridgesBranch()
+	// A transport begins a connection with a Probe that repeats the last envelope, which may have been abridged.
+	abridged := env.Msg.Kind().abridgesBranch() || env.Version >= placesSince && env.QuietFrom == 0
+	lacksClaim := barriersDiffer && abridged
 	switch own, theirs := n.branchClaims(env); {
 	case n.hasLeft(env.From, env.FromInc), n.fromRemovedDisk(env):
 		n.sendRemoval(env, false)

@@ -201,3 +201,11 @@ func TestYield_UpdatesThatARecoveryHasKeptFenceAMajorityThatHasLostThem(t *testi
 		require.True(t, c.hosts[0].node.Obsolete() && c.hosts[1].node.Obsolete())
 	}
 }
+
+func TestYield_AProbeThatRepeatsAnAbridgedEnvelopeStopsNoNode(t *testing.T) {
+	s := newSolo(t, Restored{HardState: HardState{Promised: b1, Commit: 1}, Setting: EncodeSetting(nil, Setting{}.withBarrier(1, 7, 0))})
+	env := s.withBranch(1, branchOf([]uint32{8, 0}), &Probe{})
+	env.Version = Version
+	s.step(Deliver{env})
+	require.False(t, s.n.Obsolete())
+}
