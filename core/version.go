@@ -39,7 +39,7 @@ import (
 //	   A member call is bound to the ballot of one master (see member_calls.go).
 //	   A handshake reports how the dialler's cluster lists the listener (see Called).
 //	   A cluster that is created from existing data is forming until enough voters have that data (see founding.go).
-//	   Messages show whether a history has updates, and a history without any yields (see yield.go).
+//	   Messages and handshakes show whether a history has updates, and a history without any yields (see yield.go).
 //	   A ReportReply carries the lease period of the master.
 const (
 	// OldestVersion is the lowest protocol version that this binary supports.

@@ -66,6 +66,11 @@ func (n *Node) quietFrom() Instance {
 	return n.branch.quietFrom
 }
 
+// Quiet reports whether this node's log certainly holds no update since its cluster was created.
+func (n *Node) Quiet() bool {
+	return n.identity.genesis != nil && n.quietFrom() <= n.identity.genesis.Start+1
+}
+
 // mayHoldUpdateFrom reports whether the sender's log may hold an update at instance i or later.
 func (e *Envelope) mayHoldUpdateFrom(i Instance) bool {
 	return cmp.Or(e.QuietFrom, e.Branch.Commit+1) > i
@@ -185,7 +190,7 @@ func (n *Node) outlive(env *Envelope, successor Incarnation) {
 // an update in the meantime, in which case its next message fences that master.
 func (n *Node) onOutlived(env *Envelope, successor Incarnation) {
 	addressed := env.ToInc == n.cfg.Incarnation && successor == n.Cluster() && !n.fromRemoved(env)
-	if addressed && n.quietFrom() <= n.identity.genesis.Start+1 {
+	if addressed && n.Quiet() {
 		n.becomeObsolete(yieldedID)
 	}
 }

@@ -199,6 +199,8 @@ type Ancestry struct {
 	// Genesis is the genesis of the node's cluster, which lists its ancestors, or nil if the node has
 	// not joined a cluster.
 	Genesis *core.Genesis
+	// Quiet is true if the node holds no update since that genesis.
+	Quiet bool
 	// Obsolete is true if the node's cluster has been replaced, or has stopped because of a conflict. Notice
 	// then describes the node.
 	Obsolete bool
@@ -224,6 +226,7 @@ func (a *Ancestry) AwaitsReturn(m core.Membership, name string) bool {
 
 func (s *succession) describe(_ core.Time, status *Status) {
 	status.Ancestry.Genesis = s.r.node.Genesis()
+	status.Ancestry.Quiet = s.r.node.Quiet()
 	if notice := s.r.node.Notice(); notice != nil {
 		status.Ancestry.Obsolete = true
 		status.Ancestry.Notice = *notice

@@ -15,7 +15,8 @@ type Directory struct {
 	Seats   []core.Peer
 	Cluster core.Incarnation // random ID of the cluster, zero until this node has joined one
 	Retired []core.Incarnation
-	Genesis *core.Genesis // genesis of the cluster, or nil
+	Genesis *core.Genesis // genesis of the cluster, or nil if there is none or the node has yielded
+	Quiet   bool          // see core.Node.Quiet
 	Notice  core.Obsolete // describes this node if its cluster has been replaced by a recovered one
 	// Reservations holds the addresses at which the cluster expects nodes whose names it does not know.
 	Reservations []core.Member

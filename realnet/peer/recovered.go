@@ -11,6 +11,9 @@ import (
 // messages are not sufficient, because a recovered cluster may refuse an old member or never dial
 // it: another machine may have taken its name, or the name may have been removed.
 
+// quietSince is the first protocol version in which a successor reports that it has no updates.
+const quietSince = 9
+
 // recoveredGenesis returns the genesis of this node's cluster if that cluster has ancestors, and
 // nil otherwise.
 func (t *Transport) recoveredGenesis() *core.Genesis {
@@ -31,11 +34,16 @@ func (p *Peer) askSuccessor(conn net.Conn, h handshake.Hello) error {
 	if _, err := conn.Write(handshake.AppendOrigin(nil, origin)); err != nil {
 		return err
 	}
-	g, err := handshake.ReadSuccessor(conn)
+	g, quiet, err := handshake.ReadSuccessor(conn)
 	if err != nil || g == nil || g.Ancestor(known.Cluster) == nil {
 		return err
 	}
-	p.deliverFromHandshake(g.Cluster, &core.Identity{Genesis: g})
+	// A successor with updates must fence even a node that has a master, or both clusters would keep serving.
+	env := core.Envelope{Cluster: g.Cluster, QuietFrom: g.Start + 2, Msg: &core.Identity{Genesis: g}}
+	if quiet {
+		env.QuietFrom = g.Start + 1
+	}
+	p.deliverFromHandshake(env)
 	return nil
 }
 
@@ -48,7 +56,7 @@ func (t *Transport) answerOrigin(in *incoming, h handshake.Hello, g *core.Genesi
 	}
 	ancestor := origin.Ancestor(h, g)
 	if ancestor == nil {
-		_, err = in.conn.Write(handshake.AppendSuccessor(nil, nil))
+		_, err = in.conn.Write(handshake.AppendSuccessor(nil, nil, false))
 		return err
 	}
 	if origin.Exceeds == handshake.FingerprintOf(g.Cluster) {
@@ -57,15 +65,18 @@ func (t *Transport) answerOrigin(in *incoming, h handshake.Hello, g *core.Genesi
 			p = t.requestSeat(in, h.From)
 		}
 		if p != nil {
-			p.deliverFromHandshake(ancestor.Cluster, &core.Obsolete{Successor: g.Cluster, HasExtraUpdates: true})
+			p.deliverFromHandshake(core.Envelope{Cluster: ancestor.Cluster, Msg: &core.Obsolete{Successor: g.Cluster, HasExtraUpdates: true}})
 		}
 	}
-	_, err = in.conn.Write(handshake.AppendSuccessor(nil, g))
+	_, err = in.conn.Write(handshake.AppendSuccessor(nil, g, t.table.Load().Quiet && in.version >= quietSince))
 	return err
 }
 
-// deliverFromHandshake delivers msg as if the peer, a member of the given cluster, had sent it.
-func (p *Peer) deliverFromHandshake(cluster core.Incarnation, msg core.Message) {
-	env := core.Envelope{From: p.seat, To: p.t.self, Cluster: cluster, ToInc: p.t.incarnation, Version: core.Version, Msg: msg}
+// deliverFromHandshake delivers env as if the peer had sent it to this disk.
+func (p *Peer) deliverFromHandshake(env core.Envelope) {
+	env.From = p.seat
+	env.To = p.t.self
+	env.ToInc = p.t.incarnation
+	env.Version = core.Version
 	p.t.deliver(p.name, []core.Envelope{env}, len(core.AppendEnvelope(nil, &env)))
 }

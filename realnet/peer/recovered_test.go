@@ -46,6 +46,7 @@ func TestHandshake_RevealsARecoveryOnlyToOldMembers(t *testing.T) {
 		require.NoError(t, l.conn.Close())
 	}
 	require.Equal(t, &core.Identity{Genesis: g}, es[1].received()[0].Msg)
+	require.Greater(t, es[1].received()[0].QuietFrom, g.Start+1, "the successor may have updates")
 	require.Empty(t, es[2].received())
 	nettest.Eventually(t, "the notice", func() bool { return len(es[0].received()) > 0 })
 	for _, env := range es[0].received() {

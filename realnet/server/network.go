@@ -74,11 +74,17 @@ func (n *network) SetPeers(peers []core.Peer) {
 // noteCluster records the identity of the cluster in the directory, and reports whether it has changed.
 func (n *network) noteCluster(st *replica.Status) (changed bool) {
 	d := &n.directory
-	if st.Cluster == d.Cluster && st.Ancestry.Notice == d.Notice && slices.Equal(st.Members.Retired, d.Retired) {
+	genesis := st.Ancestry.Genesis
+	if st.Ancestry.Yielded { // a handshake would otherwise fence the members of the old cluster during their next election
+		genesis = nil
+	}
+	sameAncestry := genesis == d.Genesis && st.Ancestry.Quiet == d.Quiet && st.Ancestry.Notice == d.Notice
+	if st.Cluster == d.Cluster && sameAncestry && slices.Equal(st.Members.Retired, d.Retired) {
 		return false
 	}
 	d.Cluster = st.Cluster
-	d.Genesis = st.Ancestry.Genesis
+	d.Genesis = genesis
+	d.Quiet = st.Ancestry.Quiet
 	d.Notice = st.Ancestry.Notice
 	d.Retired = st.Members.Retired
 	return true

@@ -135,6 +135,13 @@ func TestMistakenRecoveryLosesNoAcknowledgedUpdate(t *testing.T) {
 		c.StartNodes(node2)
 		c.waitStopped(node2)
 		c.requireData()
+
+		// The others meet it again at a time when they have no master.
+		c.KillNodes(node0, node1)
+		c.StartNodes(node0)
+		c.requireNoMaster(node0)
+		c.StartNodes(node1)
+		c.requireData()
 		out := c.WaitForAdvice(`degraded.*yielded.*stop ` + node2 + `, move its directories.*stop all of its nodes first`)
 		require.NotContains(t, out, "former cluster")
 		require.NotContains(t, c.MustRun("member", "list"), "former voter")

@@ -15,7 +15,7 @@
 // A listener that belongs to a recovered cluster continues even after a refusal:
 //
 //	dialler   origin        proof of its cluster, fingerprint of a cluster whose branch it exceeds
-//	listener  successor     0 u8, or 1 u8 and its genesis if the dialler belongs to an ancestor
+//	listener  successor     0 u8, or 1 u8 (2 without updates) and its genesis if the dialler belongs to an ancestor
 //
 // The side that refuses closes the connection. The handshake contains only hashes of incarnations,
 // so a node can identify the process at an address without revealing its own incarnation. Only a

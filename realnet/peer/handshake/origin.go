@@ -54,25 +54,31 @@ func ReadOrigin(src io.Reader) (o Origin, err error) {
 }
 
 // AppendSuccessor appends the response to an Origin. g is the listener's genesis if the dialler
-// belongs to one of its ancestors, and nil otherwise.
-func AppendSuccessor(dst []byte, g *core.Genesis) []byte {
-	if g == nil {
+// belongs to one of its ancestors, and nil otherwise. quiet states that the listener holds no update since
+// that genesis, and needs protocol version 9.
+func AppendSuccessor(dst []byte, g *core.Genesis, quiet bool) []byte {
+	switch {
+	case g == nil:
 		return appendFramed(dst, []byte{0})
+	case quiet:
+		return appendFramed(dst, core.EncodeGenesis([]byte{2}, g))
+	default:
+		return appendFramed(dst, core.EncodeGenesis([]byte{1}, g))
 	}
-	return appendFramed(dst, core.EncodeGenesis([]byte{1}, g))
 }
 
 // ReadSuccessor reads exactly one response to an Origin from src. The genesis may be nil.
-func ReadSuccessor(src io.Reader) (*core.Genesis, error) {
+func ReadSuccessor(src io.Reader) (g *core.Genesis, quiet bool, err error) {
 	b, _, err := readAtMost(src, maxHandshake+core.MaxGenesisBytes)
 	switch {
 	case err != nil:
-		return nil, frame.MidFrame(err)
+		return nil, false, frame.MidFrame(err)
 	case len(b) == 1 && b[0] == 0:
-		return nil, nil
-	case len(b) == 0 || b[0] != 1:
-		return nil, ErrMalformed
+		return nil, false, nil
+	case len(b) == 0 || b[0] != 1 && b[0] != 2:
+		return nil, false, ErrMalformed
 	default:
-		return core.DecodeGenesis(b[1:])
+		g, err = core.DecodeGenesis(b[1:])
+		return g, b[0] == 2, err
 	}
 }
