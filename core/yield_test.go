@@ -206,6 +206,7 @@ func TestYield_AProbeThatRepeatsAnAbridgedEnvelopeStopsNoNode(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b1, Commit: 1}, Setting: EncodeSetting(nil, Setting{}.withBarrier(1, 7, 0))})
 	env := s.withBranch(1, branchOf([]uint32{8, 0}), &Probe{})
 	env.Version = Version
+	env.QuietFrom = 0
 	s.step(Deliver{env})
 	require.False(t, s.n.Obsolete())
 }

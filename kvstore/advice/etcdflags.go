@@ -28,6 +28,8 @@ var etcdFlagsSteps = [][2]string{
 	{"empty directories and the current configuration file", "empty directories and --initial-cluster-state existing"},
 	{"Next: start them with empty directories",
 		"Next: start them. After a conversion they need their etcd directories, and otherwise empty ones"},
+	{"with empty directories, or with the files of an interrupted copy",
+		"with unchanged directories after a conversion or an interrupted copy, and otherwise with empty ones"},
 	{"create it with arakoon cluster bootstrap", "restart all members with --initial-cluster-state new"},
 	{"set cluster_incarnation = * in its [global] section", startExisting},
 	{", or set learner = true in its section", ""},

@@ -20,10 +20,13 @@ import (
 )
 
 // blockCopy keeps the member from copying the data, with a directory in the way of the file that it would write. The
-// directory is created again and again, because a starting node removes it.
+// member first needs that name to create its empty store.
 func (m *member) blockCopy(ctx context.Context) {
+	store := filepath.Join(m.dir, m.name+".db")
 	for harness.Sleep(ctx, time.Millisecond) == nil {
-		_ = os.Mkdir(filepath.Join(m.dir, m.name+".db.part"), 0o700) // fails if it exists
+		if _, err := os.Stat(store); err == nil && os.Mkdir(store+".part", 0o700) == nil {
+			return
+		}
 	}
 }
 
@@ -42,10 +45,8 @@ func TestConversionAcknowledgesNothingOnOneDiskAndSurvivesTheLossOfItsFounder(t 
 	s.stop()
 	s.restore(snapshot, s.members) // makes the first member the founder
 	founder, others := s.members[0], s.members[1:]
-	ctx, unblock := context.WithCancel(t.Context())
-	defer unblock()
 	for _, m := range others {
-		go m.blockCopy(ctx)
+		go m.blockCopy(t.Context())
 	}
 	s.launchArakoon(s.members...)
 	founder.waitOutput("has copied 0%", "status")
@@ -71,7 +72,6 @@ func TestConversionAcknowledgesNothingOnOneDiskAndSurvivesTheLossOfItsFounder(t 
 	others[0].waitLog("member.etcd of each node")
 	others[0].waitOutput("no running node has the data", "status")
 	signalAndWait(syscall.SIGTERM, others...)
-	unblock()
 	for _, m := range others {
 		etcdcluster.UndoConversion(t, m.dir, "")
 	}

@@ -5,6 +5,7 @@ package recovery
 import (
 	"context"
 	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -74,9 +75,8 @@ func TestRecoveredClusterServesOnlyOnceAMajorityHasTheData(t *testing.T) {
 		c.KillNodes(c.Names()...)
 		c.recoverWithoutCopies()
 		c.requireNoMaster(node0)
-		_, err := harness.Output("", c.Binary, "node", "serve-alone", node0, "--user", "operator:a long secret",
-			"--endpoints", c.EtcdURLs(node0)[0], "--tls-ca-cert", c.Config().TLS.CA)
-		require.NoError(t, err)
+		alice := filepath.Join(filepath.Dir(c.Config().TLS.CA), "alice.crt") // has no admin role
+		c.MustRun("node", "serve-alone", node0, "--tls-cert", alice, "--user", "operator:a long secret")
 		c.requireData()
 	})
 	// Three voters of five would acknowledge an update on two disks, so an absent one counts too.

@@ -195,7 +195,7 @@ func (c *Cluster) joinAdvice(survivor *clusterinfo.Membership) string {
 	occupied := c.names(func(r *Report) bool {
 		return slices.Contains(absent, r.Name) && r.Response != nil && r.Response.Cluster != ""
 	})
-	next := "start " + list(absent) + " with empty directories"
+	next := "start " + list(absent) + " with empty directories, or with the files of an interrupted copy"
 	if len(occupied) > 0 {
 		next = fmt.Sprintf("%s %s other data. To keep the data of %s instead, %s",
 			list(occupied), pluralize(occupied, "holds", "hold"), survivor.Source, emptyAdvice(occupied))
