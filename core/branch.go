@@ -20,11 +20,10 @@ import (
 //     a new random tag. The branches differ at that barrier, whatever their lengths, and even if
 //     the logs have been collapsed since. This works until one side has chosen MaxLineage further
 //     barriers.
-//   - The checksum of the last chosen value. The node that is ahead compares it with its own value
-//     for that instance, as in Raft's consistency check. This covers older conflicts, and machines
-//     that were resumed with their memory and so needed no election. It works while the instance is
-//     in the log, and it misses a conflict if both branches have the same value there. Batches and
-//     freeze points differ between masters, but the entries of a membership change can be equal.
+//   - The checksums of the last chosen values (see Window). The node that is ahead compares them with its own
+//     values for those instances, as in Raft's consistency check. This covers older conflicts, branches that
+//     differ before their first barrier, and machines that were resumed with their memory and so needed no
+//     election. It works while the instances are in the log.
 //
 // No node can know which branch is the right one. The longer branch may be the stale one, and so may the
 // branch that has a master. A node with proof of a conflict therefore becomes obsolete, and so does every
@@ -51,11 +50,12 @@ type branch struct {
 type instanceSum struct {
 	instance Instance
 	sum      uint32
+	bytes    uint32 // size of the value
 }
 
-// keptSums is the number of checksums that a node keeps in memory. The host reads older values from
-// the log (see Feed.Previous).
-const keptSums = 64
+// keptSums is the number of checksums that a node keeps in memory. They cover the Window of a peer that
+// trails slightly. The host reads older values from the log (see Feed.Previous).
+const keptSums = MaxWindowLen + 2*DefaultAlpha
 
 // Branch returns the summary of this node's chosen entries that it sends with every message.
 func (n *Node) Branch() Branch {
@@ -87,7 +87,7 @@ func (n *Node) keepSum(i Instance, v Value) {
 		n.branch.sums = make([]instanceSum, keptSums)
 	}
 	assert(n.branch.sums[i%keptSums].instance <= i, "a checksum never replaces that of a later instance")
-	n.branch.sums[i%keptSums] = instanceSum{i, v.Sum()}
+	n.branch.sums[i%keptSums] = instanceSum{i, v.Sum(), uint32(len(v))}
 }
 
 // sumAt returns the checksum of the value chosen at instance i, or 0 if it is not in memory.
@@ -106,6 +106,9 @@ func (n *Node) provesConflict(env *Envelope) bool {
 	}
 	theirs := env.Branch
 	if _, conflict := n.Branch().Conflict(theirs); conflict || sumsDiffer(theirs.Sum, n.sumAt(theirs.Commit)) {
+		return true
+	}
+	if env.Window.Conflicts(n.windowLike(env)) {
 		return true
 	}
 	switch m := env.Msg.(type) {
@@ -143,7 +146,7 @@ func (n *Node) hasLeft(peer Seat, disk Incarnation) bool {
 	return n.Excludes(peer) || slices.Contains(n.members.Retired, disk)
 }
 
-// onMismatch handles the host's finding that a peer's last chosen value differs from the log.
+// onMismatch handles the host's finding that a peer's last chosen values differ from the log.
 func (n *Node) onMismatch(f Feed) {
 	n.countRefusal(RefusedConflict)
 	if peer := f.Envelope.To; !n.hasLeft(peer, f.Envelope.ToInc) {

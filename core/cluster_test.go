@@ -100,6 +100,10 @@ func (c *cluster) start(h *host) {
 		}
 		r.Entries = append(r.Entries, e)
 	}
+	r.Committed = h.entries[r.Commit].Value
+	for i := r.Commit; i > 1 && len(r.Earlier) < MaxWindowLen-1; i-- {
+		r.Earlier = append(r.Earlier, h.entries[i-1].Value)
+	}
 	node, err := New(h.cfg, r, c.now)
 	require.NoError(c.t, err)
 	h.node, h.down, h.volat, h.held, h.syncAt = node, false, nil, nil, Never

@@ -123,6 +123,7 @@ func (d *decoder) trailer(e *Envelope) {
 // appendPlaceTrailer appends the fields that protocol version 9 has added after the trailer.
 func appendPlaceTrailer(dst []byte, e *Envelope) []byte {
 	dst = appendUint64(dst, e.HeldID)
+	dst = binary.LittleEndian.AppendUint32(append(dst, e.Window.Len), e.Window.Sum)
 	switch m := e.Msg.(type) {
 	case *Removal:
 		return le.AppendBool(dst, m.Misplaced)
@@ -139,6 +140,7 @@ func appendPlaceTrailer(dst []byte, e *Envelope) []byte {
 
 func (d *decoder) placeTrailer(e *Envelope) {
 	e.HeldID = d.U64()
+	e.Window = Window{Len: d.U8(), Sum: d.U32()}
 	switch m := e.Msg.(type) {
 	case *Removal:
 		m.Misplaced = d.Bool()

@@ -70,6 +70,7 @@ func TestEnvelope_TheFieldsOfVersion9RoundTrip(t *testing.T) {
 		env := enveloped(msg)
 		env.Version = placesSince
 		env.HeldID = 5
+		env.Window = Window{Len: 6, Sum: 7}
 		decoded, err := DecodeEnvelope(AppendEnvelope(nil, &env))
 		require.NoError(t, err)
 		require.Equal(t, env, decoded)

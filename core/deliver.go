@@ -338,6 +338,7 @@ func (n *Node) envelope(to Seat, msg Message) Envelope {
 	env := Envelope{From: n.cfg.Self, To: to, Cluster: n.Cluster(), FromInc: n.cfg.Incarnation, ToInc: n.addressee(to, msg), Epoch: n.members.Epoch, Msg: msg}
 	env.HeldID = n.members.heldID
 	env.Branch = n.Branch()
+	env.Window = n.window(n.learner.commit, MaxWindowLen, MaxWindowBytes)
 	if msg != nil {
 		env.Branch = env.Branch.forKind(msg.Kind())
 	}

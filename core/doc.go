@@ -115,7 +115,7 @@
 // Damage, disasters and backup:
 //
 //	rollback.go, damage.go, undecided.go    disks that have lost promises or entries
-//	lineage.go, branch.go                   stopping the cluster when a rollback has created two branches
+//	lineage.go, window.go, branch.go        stopping the cluster when a rollback has created two branches
 //	ancestor.go, succession.go              recovered clusters, and stopping the members of the old one
 //	founding.go                             the voters for which a recovered cluster waits, and second recoveries
 //	startup.go                              what a starting voter learns from its peers before it votes or campaigns

@@ -1,5 +1,7 @@
 package core
 
+import "slices"
+
 // Input is an event that is passed to Node.Step. It is implemented by the types below.
 type Input interface{ isInput() }
 
@@ -81,8 +83,8 @@ type (
 	// AddPeer adds a node to the peer table. The host uses it when it is contacted by a node that
 	// appears in neither the configuration file nor the log.
 	AddPeer struct{ Name string }
-	// Mismatch reports that the chosen value before Feed.From does not have the checksum
-	// Feed.Previous, so the peer has a different branch.
+	// Mismatch reports that the chosen values before Feed.From do not match Feed.Previous or
+	// Feed.Window, so the peer has a different branch.
 	Mismatch struct{ Feed Feed }
 )
 
@@ -248,4 +250,16 @@ type Feed struct {
 	// Previous, if not 0, is the checksum of the value that the peer holds as chosen at From-1. If
 	// the log has a different value there, the host must send nothing and report a Mismatch.
 	Previous uint32
+	// Window is the peer's Window, which ends at From-1. If Previous is set, the host compares it in the same way.
+	Window Window
+}
+
+// Contradicts reports whether entries differ from the peer's chosen values. They must be chosen and consecutive,
+// and end at From-1.
+func (f *Feed) Contradicts(entries []Entry) bool {
+	var own Window
+	for _, e := range slices.Backward(entries) {
+		own = own.Extend(e.Value.Sum())
+	}
+	return own.Conflicts(f.Window) || entries[len(entries)-1].Value.Sum() != f.Previous
 }

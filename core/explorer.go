@@ -152,7 +152,7 @@ func (n *Node) codeState(c *coder) {
 	n.codeIdentity(c)
 	n.codeLocality(c)
 	n.codeDigests(c)
-	list(c, &n.branch.sums, func(s *instanceSum) { c.instance(&s.instance); word(c, &s.sum) })
+	list(c, &n.branch.sums, func(s *instanceSum) { c.instance(&s.instance); word(c, &s.sum); word(c, &s.bytes) })
 	c.Failed = c.Failed || len(n.branch.sums)%keptSums != 0
 	c.ballot(&n.acceptor.promised)
 	c.instance(&n.acceptor.commit)

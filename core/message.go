@@ -82,6 +82,8 @@ type Envelope struct {
 	Functions FunctionSet
 	// Branch summarizes the sender's chosen entries.
 	Branch Branch
+	// Window is the checksum of the sender's last chosen values. It is zero before protocol version 9.
+	Window Window
 	// Clock is the sender's wall clock in a Promise or HeartbeatReply, and the master's estimate of
 	// the time in a Renew or ReportReply. Only package replica sets and reads it. It is not encoded
 	// for other messages.

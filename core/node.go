@@ -71,6 +71,9 @@ func New(cfg Config, r Restored, now Time) (*Node, error) {
 	if r.Committed != nil {
 		n.keepSum(r.Commit, r.Committed)
 	}
+	for k, v := range r.Earlier {
+		n.keepSum(r.Commit-1-Instance(k), v)
+	}
 	n.proposer.role = n.passiveRole()
 	n.proposer.master = NoSeat
 	n.lease.startQuarantine(now, r)

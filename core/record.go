@@ -74,6 +74,9 @@ type Restored struct {
 	UnverifiedCopy bool
 	// Committed is the value chosen at instance Commit, or nil if the log does not hold it.
 	Committed Value
+	// Earlier holds the values chosen at the instances before Commit, newest first and without gaps. The host
+	// supplies as many as a Window covers, if the log holds them.
+	Earlier []Value
 	// Entries contains the accepted entry with the highest ballot for each instance above Commit,
 	// in ascending order and without gaps.
 	Entries []Entry

@@ -38,6 +38,7 @@ import (
 //	   identifies a removed disk (see places.go). Listed IDs differ between clusters.
 //	   A member call is bound to the ballot of one master (see member_calls.go).
 //	   A handshake reports how the dialler's cluster lists the listener (see Called).
+//	   Every message carries a checksum of the sender's last chosen values (see Window).
 //	   A ReportReply carries the lease period of the master.
 const (
 	// OldestVersion is the lowest protocol version that this binary supports.

@@ -110,18 +110,29 @@ func (f *feeder) startFeed(now core.Time, feed core.Feed) {
 	f.startSideJob(sendEntries, JobRead, read.Run, func(at core.Time) { f.finishFeed(at, feed, read) })
 }
 
-// comparePrevious reads the entry that precedes the requested ones, and serves the request only if
-// the peer holds the same value. The peer would otherwise append this branch to a different one.
-// If the entry is unreadable, the Node's comparison of the lineages has to suffice.
+// comparePrevious reads the entries that precede the requested ones, and serves the request only if
+// the peer holds the same values. The peer would otherwise append this branch to a different one.
+//
+// If a part of the peer's Window is unreadable, only the last entry is compared. If that one is unreadable too,
+// the Node's comparison of the lineages has to suffice.
 func (f *feeder) comparePrevious(feed core.Feed) {
-	read := f.r.log.NextRead(feed.From-1, feed.From-1, 1)
+	last := feed.From - 1
+	first := last
+	// The log may hold values that were never chosen for the instances of a snapshot that it has yet to record.
+	if length := core.Instance(feed.Window.Len); length > 0 && f.r.installer.logFloor()+length <= last {
+		first = feed.From - length
+	}
+	read := f.r.log.NextRead(first, last, core.MaxWindowBytes+core.MaxValueBytes)
 	f.startSideJob(sendEntries, JobRead, read.Run, func(now core.Time) {
 		entries, err := f.r.log.FinishRead(read)
+		complete := err == nil && entries[len(entries)-1].Instance == last
 		switch {
 		case errors.Is(err, tlog.ErrMoved):
-		case err == nil && entries[0].Value.Sum() != feed.Previous:
+		case complete && feed.Contradicts(entries):
 			f.r.step(now, core.Mismatch{Feed: feed})
 			return
+		case !complete && first < last:
+			feed.Window = core.Window{}
 		default:
 			f.r.repair.noteLogError(now, err)
 			feed.Previous = 0

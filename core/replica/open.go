@@ -216,6 +216,7 @@ func restore(cfg Config, d disk.Disk, sm StateMachine, log *tlog.Log, opened *tl
 	opened.Restored.Joins = opened.StoreKept || incidents.file.joins
 	opened.Restored.Solitude = incidents.file.solitude
 	opened.Restored.Committed = chosenValue(log, opened.Restored.Commit)
+	opened.Restored.Earlier = valuesBefore(log, opened.Restored.Commit)
 	marked, err := findMarker(d, cfg.Dir)
 	if err != nil {
 		return nil, err
@@ -258,6 +259,19 @@ func chosenValue(log *tlog.Log, i core.Instance) core.Value {
 		return nil
 	}
 	return entries[0].Value
+}
+
+// valuesBefore returns the chosen values that precede instance i in a core.Window, newest first. It blocks.
+func valuesBefore(log *tlog.Log, i core.Instance) (values []core.Value) {
+	for bytes := 0; i > 1 && len(values) < core.MaxWindowLen-1 && bytes <= core.MaxWindowBytes; i-- {
+		v := chosenValue(log, i-1)
+		if v == nil {
+			break
+		}
+		values = append(values, v)
+		bytes += len(v)
+	}
+	return values
 }
 
 // Recovery returns human-readable notes on the findings and repairs made while opening the log. The
