@@ -25,6 +25,8 @@ import (
 //     differ before their first barrier, and machines that were resumed with their memory and so needed no
 //     election. It works while the instances are in the log.
 //
+// A node that has neither kind of evidence stops nobody. It takes a snapshot, but keeps its store (see CannotCompare).
+//
 // No node can know which branch is the right one. The longer branch may be the stale one, and so may the
 // branch that has a master. A node with proof of a conflict therefore becomes obsolete, and so does every
 // member that it reaches (see succession.go). All of them keep their files until an operator recovers the
@@ -45,6 +47,8 @@ type branch struct {
 	// conflicting is the set of peers whose branch this process has found to conflict with its own. It is
 	// empty unless the node is obsolete.
 	conflicting SeatSet
+	// listedFrom is the highest instance at which the Lineage of a peer begins, as far as this process has seen.
+	listedFrom Instance
 }
 
 type instanceSum struct {
@@ -75,6 +79,19 @@ func (n *Node) ConflictingPeers() (names []string) {
 		}
 	}
 	return names
+}
+
+// CannotCompare reports whether a peer has chosen so many barriers after this node's last chosen entry that the
+// lineages prove nothing about that entry. Only the entries that follow it in a peer's log can end this state
+// safely, because they are sent after a comparison of the checksums. If the host installs a snapshot instead, it must
+// keep the old state.
+func (n *Node) CannotCompare() bool { return n.Branch().endsBefore(n.branch.listedFrom) }
+
+// noteLineage records where the Lineage of a peer begins.
+func (n *Node) noteLineage(env *Envelope) {
+	if env.Cluster == n.Cluster() && !env.Msg.Kind().hasBriefLineage() {
+		n.branch.listedFrom = max(n.branch.listedFrom, env.Branch.Lineage.first())
+	}
 }
 
 // barrierTag returns the tag for this node's barriers. It differs between processes, so that a

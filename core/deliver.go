@@ -15,6 +15,7 @@ func (n *Node) onDeliver(env *Envelope) {
 	if n.contradictsLog(env) {
 		return
 	}
+	n.noteLineage(env)
 	n.noteVersion(env)
 	n.noteFunctions(env)
 	n.noteVote(env)

@@ -252,6 +252,8 @@ type Feed struct {
 	Previous uint32
 	// Window is the peer's Window, which ends at From-1. If Previous is set, the host compares it in the same way.
 	Window Window
+	// Distant is true if this node's Lineage begins after the peer's last chosen entry (see Node.CannotCompare).
+	Distant bool
 }
 
 // Contradicts reports whether entries differ from the peer's chosen values. They must be chosen and consecutive,

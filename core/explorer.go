@@ -111,7 +111,7 @@ func (n *Node) forgetMembers() {
 // AppendState appends a canonical encoding of the protocol state to dst. Nodes with equal encodings
 // are equivalent for the explorer, apart from their timers, which AppendTimers encodes. The
 // encoding omits the protocol versions, user functions and voting states observed from peers, and
-// the conflicts with their branches, which arise only after a disk rollback.
+// the comparison with their branches, which matters only after a disk rollback.
 // It also omits the information about recovered clusters and about shortages of disk space.
 func (n *Node) AppendState(dst []byte) []byte {
 	c := coder{written: dst, encode: true}

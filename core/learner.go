@@ -290,6 +290,7 @@ func (n *Node) onFetch(env *Envelope, m *Fetch) {
 	reply := n.envelope(env.From, nil)
 	reply.ToInc = env.FromInc
 	feed := Feed{Envelope: reply, From: m.From, Through: through, Commit: n.learner.commit}
+	feed.Distant = env.Branch.endsBefore(n.Branch().Lineage.first())
 	if h := env.Branch; h.Commit == m.From-1 && (n.sumAt(h.Commit) == 0 || n.windowLike(env).Len < env.Window.Len) {
 		feed.Previous = h.Sum
 		feed.Window = env.Window

@@ -117,10 +117,18 @@ type Branch struct {
 
 func (br Branch) through() Instance { return max(br.Commit, br.Lineage.last()) }
 
+// endsBefore reports whether br has chosen entries, and all of them precede instance i.
+func (br Branch) endsBefore(i Instance) bool { return br.Commit > 0 && br.through() < i }
+
+// hasBriefLineage reports whether messages of this kind carry only the newest barriers (see briefLineage).
+func (k MessageKind) hasBriefLineage() bool {
+	perUpdate := k == KindAccept || k == KindAccepted || k == KindForwardReply
+	return perUpdate || k.Lane() != LaneConsensus
+}
+
 // forKind returns the part of br that a message of the given kind carries.
 func (br Branch) forKind(kind MessageKind) Branch {
-	perUpdate := kind == KindAccept || kind == KindAccepted || kind == KindForwardReply
-	if perUpdate || kind.Lane() != LaneConsensus {
+	if kind.hasBriefLineage() {
 		br.Lineage = br.Lineage.newest(briefLineage)
 	}
 	return br

@@ -13,8 +13,8 @@ type Snapshotter interface {
 	// nil if there is no checkpoint.
 	Export() Export
 	// Import starts installing a snapshot. manifest is the result of Export.Manifest on the sending
-	// node.
-	Import(manifest []byte) (Import, error)
+	// node. If keepAs is not empty, Finish keeps the old store file under a new name that contains this label.
+	Import(manifest []byte, keepAs string) (Import, error)
 	// UnverifiedCopy reports whether the state descends from an Import that was marked as unverified. The
 	// mark survives checkpoints, restarts and Repairer.Copy. It is not part of an Export.
 	UnverifiedCopy() bool

@@ -61,6 +61,7 @@ func TestWindow_EqualLastUpdatesDoNotProveEqualHistories(t *testing.T) {
 	require.True(t, master.node.StoppedByConflict())
 }
 
+// Limit: Chosen entries whose checksum nodes compare
 func TestWindow_IsLimitedByCountAndBytes(t *testing.T) {
 	s := newSolo(t, Restored{})
 	for i := Instance(1); i <= 200; i++ {

@@ -27,7 +27,7 @@ type snapshotImport struct {
 var errMemory = errors.New("kvstore: an in-memory store has no file to replace")
 
 // Import implements core.Snapshotter.
-func (s *Store) Import(manifest []byte) (core.Import, error) {
+func (s *Store) Import(manifest []byte, keepAs string) (core.Import, error) {
 	if s.opts.Disk == nil {
 		return nil, errMemory
 	}
@@ -36,7 +36,7 @@ func (s *Store) Import(manifest []byte) (core.Import, error) {
 		return nil, err
 	}
 	m.meta.incarnation = s.owner.incarnation
-	to, err := s.newTarget()
+	to, err := s.newTarget(keepAs)
 	if err != nil {
 		return nil, err
 	}

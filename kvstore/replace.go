@@ -18,13 +18,15 @@ import (
 //  2. NAME is renamed to NAME.damaged-N.
 //  3. NAME.new is renamed to NAME.
 //
+// The caller of Import can have an intact file kept in the same way, under a label of its choice.
+//
 // After a crash, Open performs the last step if NAME is missing, and otherwise discards NAME.new.
 const (
 	// NewSuffix is appended to the name of a store file to form the name of its complete replacement.
 	NewSuffix = ".new"
 
-	replaySuffix  = ".replay"
-	damagedSuffix = ".damaged-"
+	replaySuffix = ".replay"
+	damagedLabel = "damaged"
 )
 
 // CurrentPath returns the path of the file that Open would use as the store file at p. It differs
@@ -83,19 +85,22 @@ func rename(d disk.Disk, from, to string) error {
 
 // target is the store file that a new file will replace.
 type target struct {
-	disk  disk.Disk
-	path  string
-	keep  bool   // true if the file at path must be kept under another name
-	owner *owner // state of the Store that uses the file at path
+	disk   disk.Disk
+	path   string
+	keepAs string // label under which the file at path must be kept, or empty
+	owner  *owner // state of the Store that uses the file at path
 }
 
 // newTarget describes the replacement of the store file. It creates the store's directory if that
-// was removed.
-func (s *Store) newTarget() (target, error) {
+// was removed. A damaged file is kept even if keepAs is empty.
+func (s *Store) newTarget(keepAs string) (target, error) {
 	// Two replacements could otherwise write to the same temporary file.
 	assert(!s.owner.replacing, "at most one replacement of the store file is built at a time")
-	t := target{disk: s.opts.Disk, path: s.opts.Path, keep: s.Damage() != nil || s.Detached(), owner: &s.owner}
-	if !t.keep {
+	if keepAs == "" && (s.Damage() != nil || s.Detached()) {
+		keepAs = damagedLabel
+	}
+	t := target{disk: s.opts.Disk, path: s.opts.Path, keepAs: keepAs, owner: &s.owner}
+	if keepAs == "" {
 		return t, nil
 	}
 	return t, t.disk.MkdirAll(path.Dir(t.path))
@@ -110,7 +115,7 @@ func (t target) abandon() {
 
 // builtAt returns the path that the new file gets once it is complete.
 func (t target) builtAt() string {
-	if t.keep {
+	if t.keepAs != "" {
 		return t.path + NewSuffix
 	}
 	return t.path
@@ -119,14 +124,14 @@ func (t target) builtAt() string {
 // swap moves the old file aside and the complete new file into its place. An error does not wrap
 // its cause, because it must not be mistaken for a failure that has changed nothing.
 func (t target) swap() error {
-	if !t.keep {
+	if t.keepAs == "" {
 		return nil
 	}
 	names, err := t.disk.List(path.Dir(t.path))
 	if slices.Contains(names, path.Base(t.path)) {
 		aside := ""
 		for n := 1; aside == "" || slices.Contains(names, path.Base(aside)); n++ {
-			aside = fmt.Sprint(t.path, damagedSuffix, n)
+			aside = fmt.Sprintf("%s.%s-%d", t.path, t.keepAs, n)
 		}
 		err = rename(t.disk, t.path, aside)
 	}
@@ -151,7 +156,7 @@ func (s *Store) Copy() (core.Replacement, error) {
 	if source == nil {
 		return nil, damageError{errors.New("kvstore: the store has no readable checkpoint")}
 	}
-	in, err := s.Import(source.Manifest())
+	in, err := s.Import(source.Manifest(), "")
 	if err != nil {
 		source.Close()
 		return nil, err
@@ -202,7 +207,7 @@ func (s *Store) Replay() (core.Replacement, error) {
 	if s.opts.Disk == nil {
 		return nil, errMemory
 	}
-	to, err := s.newTarget()
+	to, err := s.newTarget("")
 	s.owner.replacing = err == nil
 	r := &logReplay{opts: s.opts, owner: s.owner.incarnation, target: to}
 	r.opts.Path += replaySuffix

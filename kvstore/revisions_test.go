@@ -333,7 +333,7 @@ func TestImport_RefusesASnapshotWithoutAllOfTheSecondTree(t *testing.T) {
 	copied, err := Open(Options{Disk: backup, Path: "backup.db"})
 	require.NoError(t, err)
 	require.EqualValues(t, twoTreesManifest, copied.Export().Manifest()[0], "a backup has both trees")
-	in, err := onDisk(simdisk.NewMem(0), Options{}).Import(export.Manifest())
+	in, err := onDisk(simdisk.NewMem(0), Options{}).Import(export.Manifest(), "")
 	require.NoError(t, err)
 	stray := appendEntry(make([]byte, chunkHeader), []byte("\x02key"), nil)
 	finishChunk(stray, 1)

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 )
 
@@ -64,7 +65,7 @@ func TestSnapshot_AnImportedStoreBehavesLikeItsSource(t *testing.T) {
 				applySets(from, numbered("later", 9)...)
 				settle(from)
 			}
-			in, err := to.Import(export.Manifest())
+			in, err := to.Import(export.Manifest(), "")
 			require.NoError(t, err)
 			require.Equal(t, export.Instance(), in.Instance())
 			transfer(t, export, in, 1+rng.IntN(200))
@@ -115,7 +116,7 @@ func TestAdopt_ClosesTheOldFileWhenNobodyReadsIt(t *testing.T) {
 
 // adopt installs the newest checkpoint of a store in another one.
 func adopt(t *testing.T, from, to *Store) {
-	in, err := to.Import(from.Export().Manifest())
+	in, err := to.Import(from.Export().Manifest(), "")
 	require.NoError(t, err)
 	transfer(t, from.Export(), in, 1000)
 	require.NoError(t, in.Finish())
@@ -151,15 +152,15 @@ func TestImport_RefusesInvalidSnapshots(t *testing.T) {
 	for i := range manifest {
 		bad := slices.Clone(manifest)
 		bad[i] ^= 1 << (i % 8)
-		_, err := to.Import(bad)
+		_, err := to.Import(bad, "")
 		require.ErrorIs(t, err, errManifest, "byte %d", i)
-		_, err = to.Import(manifest[:i])
+		_, err = to.Import(manifest[:i], "")
 		require.ErrorIs(t, err, errManifest, "%d bytes", i)
 	}
-	_, err := New(Options{}).Import(manifest)
+	_, err := New(Options{}).Import(manifest, "")
 	require.ErrorIs(t, err, errMemory)
 
-	in, err := to.Import(manifest)
+	in, err := to.Import(manifest, "")
 	require.NoError(t, err)
 	first, last, done, err := export.Read(nil, true, 60)
 	require.NoError(t, err)
@@ -204,7 +205,7 @@ func TestImport_TheMarkOfAnUnverifiedCopyLastsUntilItIsRemoved(t *testing.T) {
 	}
 	export := from.Export()
 	defer export.Close()
-	in, err := s.Import(export.Manifest())
+	in, err := s.Import(export.Manifest(), "")
 	require.NoError(t, err)
 	in.SetUnverified(true)
 	transfer(t, export, in, 100)
@@ -236,7 +237,7 @@ func TestExport_OfAnEmptyStore(t *testing.T) {
 	from, to := onDisk(simdisk.NewMem(0), Options{}), onDisk(simdisk.NewMem(0), Options{})
 	require.Nil(t, New(Options{}).Export())
 	export := from.Export()
-	in, err := to.Import(export.Manifest())
+	in, err := to.Import(export.Manifest(), "")
 	require.NoError(t, err)
 	chunk, last, done, err := export.Read(nil, true, 100)
 	require.NoError(t, err)
@@ -270,4 +271,27 @@ func TestExport_ChunksHaveAboutTheRequestedSize(t *testing.T) {
 	}
 	require.Equal(t, 302, entries)
 	require.Less(t, chunks, 40)
+}
+
+func TestImport_KeepsEveryOldFileUnderTheGivenLabel(t *testing.T) {
+	d := simdisk.NewMem(0)
+	from, to := onDisk(simdisk.NewMem(0), Options{}), onDisk(d, Options{})
+	applySets(to, "only-copy")
+	require.True(t, to.Freeze())
+	settle(to)
+	for range 2 {
+		in, err := to.Import(from.Export().Manifest(), "label")
+		require.NoError(t, err)
+		require.NoError(t, in.Finish())
+		require.NoError(t, to.Adopt(in))
+	}
+	require.Zero(t, keyCount(view(to)))
+	for suffix, keys := range map[string]int{".label-1": 1, ".label-2": 0} {
+		found, err := disk.Exists(d, to.opts.Path+suffix)
+		require.NoError(t, err)
+		require.True(t, found)
+		kept, err := Open(Options{Disk: d, Path: to.opts.Path + suffix})
+		require.NoError(t, err)
+		require.EqualValues(t, keys, keyCount(view(kept)))
+	}
 }

@@ -60,7 +60,7 @@ func (s *stages) disturb(t *rapid.T, k int) {
 		s.open(k, node.opts.Disk, node.opts.Cache)
 	case 3:
 		export := s.nodes[rapid.IntRange(0, len(s.nodes)-1).Draw(t, "from")].Export()
-		in, err := node.Import(export.Manifest())
+		in, err := node.Import(export.Manifest(), "")
 		require.NoError(s.t, err)
 		transfer(s.t, export, in, rapid.IntRange(1, 5000).Draw(t, "chunk"))
 		export.Close()

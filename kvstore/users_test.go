@@ -83,7 +83,7 @@ func TestUsers_ACheckpointHasThoseOfItsInstance(t *testing.T) {
 func copyOf(t *testing.T, from *Store, manifest []byte, d *simdisk.Mem) *Store {
 	to := onDisk(d, Options{})
 	applyAs(to, "other", command.AddUser{Name: "other"})
-	in, err := to.Import(manifest)
+	in, err := to.Import(manifest, "")
 	require.NoError(t, err)
 	transfer(t, from.Export(), in, 100)
 	require.NoError(t, in.Finish())

@@ -140,6 +140,7 @@
 //	install.go         importing and installing snapshots
 //	rebuild.go         taking the state machine out of service until its store is replaced
 //	diverged.go        replacing a state machine whose digest differs from its peers'
+//	uncompared.go      keeping a store whose history cannot be compared with that of the peers
 //	scrub.go           verifying the log and the store in the background
 //	repair.go          repairing damaged or lost files while the node runs
 //	repair_log.go      writing the log again from memory

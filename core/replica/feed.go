@@ -95,7 +95,7 @@ func (f *feeder) startFeed(now core.Time, feed core.Feed) {
 		return
 	}
 	continues := f.sent[feed.Envelope.To] == sentEntry{feed.Envelope.ToInc, feed.From - 1}
-	if feed.Previous != 0 && feed.From > f.r.log.Stats().Base && !continues {
+	if feed.Previous != 0 && (feed.From > f.r.log.Stats().Base || feed.Distant) && !continues {
 		f.comparePrevious(feed)
 		return
 	}
@@ -114,7 +114,8 @@ func (f *feeder) startFeed(now core.Time, feed core.Feed) {
 // the peer holds the same values. The peer would otherwise append this branch to a different one.
 //
 // If a part of the peer's Window is unreadable, only the last entry is compared. If that one is unreadable too,
-// the Node's comparison of the lineages has to suffice.
+// the Node's comparison of the lineages has to suffice. A peer for which that proves nothing is offered a snapshot,
+// which keeps the branches apart.
 func (f *feeder) comparePrevious(feed core.Feed) {
 	last := feed.From - 1
 	first := last
@@ -136,6 +137,9 @@ func (f *feeder) comparePrevious(feed core.Feed) {
 		default:
 			f.r.repair.noteLogError(now, err)
 			feed.Previous = 0
+			if !complete && feed.Distant && f.offerSnapshot(feed) {
+				return
+			}
 		}
 		f.startFeed(now, feed)
 	})

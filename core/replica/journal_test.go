@@ -38,11 +38,13 @@ type journal struct {
 	spoil     bool // makes all further results and digests wrong
 	marks     []core.Digest
 	aside     []string
+	keptAside []kept // checkpoints that an import has kept
 	work      []core.UpdateWork
 	totalWork int64
 	live      int // views not released
 	viewed    int // live views at the time when a snapshot was adopted
 
+	importsFail  bool  // makes imports fail for lack of space
 	workPerApply int64 // increase of totalWork for each instance
 }
 
@@ -340,13 +342,14 @@ func (e *journalExport) Read(after []byte, begin bool, _ int) (chunk, last []byt
 }
 
 type journalImport struct {
-	j    *journal
-	want kept
-	got  []string
+	j      *journal
+	want   kept
+	got    []string
+	keepAs string
 }
 
-func (j *journal) Import(manifest []byte) (core.Import, error) {
-	i := &journalImport{j: j}
+func (j *journal) Import(manifest []byte, keepAs string) (core.Import, error) {
+	i := &journalImport{j: j, keepAs: keepAs}
 	return i, json.Unmarshal(manifest, &i.want)
 }
 
@@ -366,6 +369,9 @@ func (i *journalImport) SetUnverified(bool) {}
 func (i *journalImport) Progress() (entries, total uint64) { return uint64(len(i.got)), 0 }
 
 func (i *journalImport) Add(chunk []byte) error {
+	if i.j.importsFail {
+		return disk.ErrFull
+	}
 	if len(chunk) > 0 {
 		i.got = append(i.got, string(bytes.Clone(chunk)))
 	}
@@ -377,6 +383,9 @@ func (i *journalImport) Finish() error {
 		return fmt.Errorf("%w: %d updates, the manifest says %d", core.ErrSnapshot, len(i.got), i.want.Serial)
 	}
 	i.j.imported = true
+	if i.keepAs != "" {
+		i.j.keptAside = append(i.j.keptAside, *i.j.newest())
+	}
 	return i.j.write(kept{At: i.want.At, Log: i.want.Log, Updates: i.got, From: true,
 		Owner: i.j.owner, Serial: i.j.Serial + 1})
 }

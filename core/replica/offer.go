@@ -36,18 +36,19 @@ func (o *offer) continuedBy(feed core.Feed) bool {
 
 // offerSnapshot offers the newest checkpoint to a lagging peer as a snapshot. It is used when the
 // requested entries are unavailable or would be too slow to replay. The log is then no longer
-// retained for that peer. offerSnapshot does nothing if the checkpoint ends before the first
-// requested entry.
-func (f *feeder) offerSnapshot(feed core.Feed) {
+// retained for that peer. offerSnapshot does nothing and returns false if the checkpoint ends before
+// the first requested entry.
+func (f *feeder) offerSnapshot(feed core.Feed) bool {
 	newest, _ := f.r.sm.Checkpoints()
 	if newest < feed.From {
-		return
+		return false
 	}
 	env := feed.Envelope
 	env.Msg = &core.SnapshotOffer{Instance: newest, Commit: feed.Commit, Follower: f.r.node.SnapshotFollower(env.To)}
 	f.fed[env.To] = feedProgress{}
 	f.noteOffer(env.To, env.ToInc, newest)
 	f.r.output.Send = append(f.r.output.Send, env)
+	return true
 }
 
 func (f *feeder) noteOffer(peer core.Seat, to core.Incarnation, through core.Instance) {
@@ -60,10 +61,12 @@ func (f *feeder) noteOffer(peer core.Seat, to core.Incarnation, through core.Ins
 //
 // It also returns false while this node's digests are in dispute. A peer that replays the log can decide the
 // dispute, whereas a copy of this store would not count, and the cluster would wait for an operator.
+//
+// A distant peer replays the log too, because a snapshot would make it keep its store and raise an incident.
 func (f *feeder) snapshotIsFaster(feed core.Feed, next []core.Entry) bool {
 	newest, _ := f.r.sm.Checkpoints()
 	spansCheckpoint := feed.From <= newest && newest <= feed.Through
-	if len(next) == 0 || !spansCheckpoint || f.offers[feed.Envelope.To].continuedBy(feed) {
+	if len(next) == 0 || !spansCheckpoint || feed.Distant || f.offers[feed.Envelope.To].continuedBy(feed) {
 		return false
 	}
 	skipped := f.replayCost(next, newest)

@@ -64,6 +64,7 @@ const (
 	WaitFullNoSpaceForSnapshot WaitReason = "disk full, no space for a snapshot" // Bytes are lacking
 	WaitFullNothingToDelete    WaitReason = "disk full, nothing to delete"
 	WaitFullAwaitsPermit       WaitReason = "disk full, no permit to delete the store"
+	WaitFullUncompared         WaitReason = "disk full, history not compared"
 )
 
 // These reasons concern the node's data.

@@ -118,6 +118,9 @@ var waitTexts = map[replica.WaitReason]string{
 	replica.WaitFullAwaitsPermit: diskFull + "It will delete its store and start again from a snapshot if a master " +
 		"confirms that a majority without it is intact. Next: bring back any voter that is down, or free space on " +
 		"this disk",
+	replica.WaitFullUncompared: diskFull + "It has missed too many elections to compare its history with that of the other " +
+		"nodes, so it keeps its store, and needs space for a second one" + freeSpace + ". If that is impossible and the " +
+		"other nodes have a master, stop this node, move its files to another disk, and start it with empty directories",
 
 	replica.WaitDiscarded: "this node has deleted its store to free disk space, after the master confirmed that a " +
 		"majority without it is intact: waiting for a snapshot",

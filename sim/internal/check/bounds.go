@@ -103,10 +103,12 @@ func (n *node) newestStateUnreachable() bool {
 }
 
 // mayKeep reports whether an idle node may have a file at path p. This includes store files that
-// are kept as evidence of a divergence, and files that were set aside.
+// are kept after a divergence or a history that could not be compared, and files that were set aside.
 func (n *node) mayKeep(p string) bool {
 	switch {
 	case p == cluster.StorePath, p == cluster.LogDir, strings.HasPrefix(p, cluster.StorePath+".diverged"), cluster.IsSetAside(p):
+		return true
+	case strings.HasPrefix(p, cluster.StorePath+".uncompared-"):
 		return true
 	case strings.HasPrefix(p, cluster.StorePath+".damaged-"):
 		return n.W.Exceptions.Waive(exception.KeptFiles, n.Ledger.EverDamaged)

@@ -97,8 +97,8 @@ func (m *machine) Export() core.Export {
 }
 
 // Import implements core.StateMachine.
-func (m *machine) Import(manifest []byte) (core.Import, error) {
-	i, err := m.Store.Import(manifest)
+func (m *machine) Import(manifest []byte, keepAs string) (core.Import, error) {
+	i, err := m.Store.Import(manifest, keepAs)
 	if err != nil {
 		return nil, err
 	}
