@@ -77,6 +77,8 @@ type Restored struct {
 	// Earlier holds the values chosen at the instances before Commit, newest first and without gaps. The host
 	// supplies as many as a Window covers, if the log holds them.
 	Earlier []Value
+	// Quiet is the number of instances at the end of the committed log that are known to be control entries.
+	Quiet Instance
 	// Entries contains the accepted entry with the highest ballot for each instance above Commit,
 	// in ascending order and without gaps.
 	Entries []Entry
