@@ -15,6 +15,7 @@ func (n *Node) onDeliver(env *Envelope) {
 	if n.contradictsLog(env) {
 		return
 	}
+	n.noteLineage(env)
 	n.noteVersion(env)
 	n.noteFunctions(env)
 	n.noteVote(env)
@@ -338,6 +339,7 @@ func (n *Node) envelope(to Seat, msg Message) Envelope {
 	env := Envelope{From: n.cfg.Self, To: to, Cluster: n.Cluster(), FromInc: n.cfg.Incarnation, ToInc: n.addressee(to, msg), Epoch: n.members.Epoch, Msg: msg}
 	env.HeldID = n.members.heldID
 	env.Branch = n.Branch()
+	env.Window = n.window(n.learner.commit, MaxWindowLen, MaxWindowBytes)
 	if msg != nil && msg.Kind().abridgesBranch() {
 		env.Branch.Lineage = env.Branch.Lineage.newest(briefLineage)
 	} else {

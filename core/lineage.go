@@ -117,6 +117,9 @@ type Branch struct {
 
 func (br Branch) through() Instance { return max(br.Commit, br.Lineage.last()) }
 
+// endsBefore reports whether br has chosen entries, and all of them precede instance i.
+func (br Branch) endsBefore(i Instance) bool { return br.Commit > 0 && br.through() < i }
+
 // abridgesBranch reports whether messages of this kind are so frequent that they carry only the newest barriers.
 func (k MessageKind) abridgesBranch() bool {
 	perUpdate := k == KindAccept || k == KindAccepted || k == KindForwardReply

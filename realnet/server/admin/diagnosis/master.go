@@ -129,7 +129,8 @@ func (c *Cluster) majorityAdvice() string {
 func (c *Cluster) recoveryAdvice() string {
 	holders := c.filter(func(r *Report) bool { return c.belongs(r) && !r.Response.Fenced && !r.Health().NoCopy })
 	if len(holders) == 0 {
-		return "no running node has the data. Start any other member that may have a copy. If there is none, " + advice.StartOver
+		return "start any other member that may have a copy, because no running node has the data. If there is none, " +
+			advice.StartOver
 	}
 	best := slices.MaxFunc(holders, func(a, b *Report) int { return cmp.Compare(a.Health().Applied, b.Health().Applied) })
 	return fmt.Sprintf(`stop %s and run arakoon cluster recover on it, which shows what may be lost: see "Loss of a `+
