@@ -111,7 +111,7 @@ func (r *Replica) waitingFor(now core.Time) Wait {
 		return Wait{Reason: WaitMisplaced}
 	case needed > 0:
 		return Wait{Reason: WaitVoters, Names: absent, Count: needed}
-	case n.LacksFirstCopy() && n.Master() == core.NoSeat:
+	case n.LacksFirstCopy() && r.applier.applied == 0 && n.Master() == core.NoSeat:
 		return Wait{Reason: WaitFirstCopy}
 	case n.Relocated() && n.Master() == core.NoSeat:
 		return Wait{Reason: WaitRelocated}

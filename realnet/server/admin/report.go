@@ -31,7 +31,7 @@ func (s *Server) health(st *replica.Status) *clusterinfo.Health {
 		Clock: advice.Clock(&st.Clock), Loads: publicLoads(vitals.Loads, time.Now()),
 		Problems: s.problems(st, &vitals), Differences: st.Protocol.Differences, FailedChecks: s.failedChecks(st),
 		History: historyOf(&st.Ancestry), Forming: st.Wait.Reason == replica.WaitForming,
-		NoCopy:        st.Ancestry.Genesis != nil && st.Applied < st.Ancestry.Genesis.Start,
+		NoCopy:        st.Ancestry.Genesis != nil && max(st.Commit, st.Applied) < st.Ancestry.Genesis.Start,
 		CopiedPercent: 100 * st.Install.Entries / max(1, st.Install.TotalEntries)}
 	if st.Wait.Reason == replica.WaitVoters || h.Forming && st.Role == core.RoleMaster {
 		h.AwaitedVoters = st.Wait.Names
