@@ -100,24 +100,39 @@ func (n *Node) quorum() Quorum {
 	return n.members.updateQuorum(n.identity.genesis.Rule, waived, n.SeatOf)
 }
 
-// Awaited returns the datacentres whose missing votes are blocking the master's oldest proposal. An
-// operator may want to exempt them from the quorum. It returns nil unless a majority has voted for
-// the proposal and a quarter of a lease period has passed.
+// Awaited returns the datacentres without which the master cannot commit an update. An operator may want to
+// exempt them from the quorum. It returns nil unless a majority responds.
 func (n *Node) Awaited() (datacentres []string) {
-	if len(n.proposer.inFlight) == 0 || n.identity.genesis.Rule != RuleLocality {
+	if n.proposer.role != RoleMaster || n.identity.genesis.Rule != RuleLocality {
 		return nil
 	}
-	oldest := &n.proposer.inFlight[0]
+	responding := n.responding()
+	if !n.electionQuorum().Met(responding) {
+		return nil
+	}
 	quorum := n.quorum()
-	if n.now < oldest.proposedAt.Add(n.cfg.LeasePeriod/4) || !n.electionQuorum().Met(oldest.votes) {
-		return nil
-	}
 	for _, dc := range n.members.Datacentres() {
-		if zone := n.zone(dc); oldest.votes&zone == 0 && slices.Contains(quorum.zones, zone) {
+		if zone := n.zone(dc); responding&zone == 0 && slices.Contains(quorum.zones, zone) {
 			datacentres = append(datacentres, dc)
 		}
 	}
 	return datacentres
+}
+
+// responding returns the voters that have voted for the master's oldest proposal, if that has waited for a quarter
+// of a lease period. Otherwise it returns those that have granted a lease within the last lease period. A new master
+// gives every voter that long to respond.
+func (n *Node) responding() SeatSet {
+	if waiting := n.proposer.inFlight; len(waiting) > 0 && n.now >= waiting[0].proposedAt.Add(n.cfg.LeasePeriod/4) {
+		return waiting[0].votes
+	}
+	voters := SeatSet(0).With(n.cfg.Self)
+	for seat, p := range n.proposer.progress {
+		if n.now < max(p.grantedAt, n.proposer.promotions.since).Add(n.cfg.LeasePeriod) {
+			voters = voters.With(Seat(seat))
+		}
+	}
+	return voters
 }
 
 // waiverCounts reports whether an uncommitted entry that exempts a datacentre from the quorum has

@@ -189,6 +189,40 @@ func TestRestore_ADatacentreThatIsStillDownCanBeWaivedAgain(t *testing.T) {
 	require.Empty(t, s.n.Awaited())
 }
 
+func TestAwaited_AnIdleMasterReportsASilentDatacentre(t *testing.T) {
+	s := newSoloOf(t, twoSites(), Restored{HardState: HardState{Commit: 9}}).lead()
+	b := s.n.Ballot()
+	s.synced()
+	s.hear(1, &Accepted{B: b, Through: 10, Commit: 9})
+	s.hear(2, &Accepted{B: b, Through: 10, Commit: 9})
+	require.Empty(t, s.n.proposer.inFlight)
+	heartbeats := func(count int, responding ...Seat) {
+		for range count {
+			s.wait(testLease / 5)
+			for _, seat := range responding {
+				s.hear(seat, &Renewed{B: b, Round: s.n.lease.round})
+			}
+		}
+	}
+	heartbeats(4, 1)
+	require.Empty(t, s.n.Awaited(), "a new master waits for one lease period")
+	heartbeats(1, 1)
+	require.Equal(t, []string{"b"}, s.n.Awaited())
+	heartbeats(1, 1, 2)
+	heartbeats(4, 1)
+	require.Empty(t, s.n.Awaited(), "a short restart is not reported")
+	heartbeats(1, 1)
+	require.Equal(t, []string{"b"}, s.n.Awaited())
+
+	s.step(Waive{Datacentre: "b", Waived: true, RequestID: 8})
+	require.Empty(t, s.n.Awaited(), "the waiver does not need b")
+	s.synced()
+	s.hear(1, &Accepted{B: b, Through: 11, Commit: 10})
+	heartbeats(6, 1)
+	require.Empty(t, s.n.proposer.inFlight)
+	require.Empty(t, s.n.Awaited())
+}
+
 // A waiver gets a slot however many values wait to be proposed again, because none of them could be
 // chosen without it.
 func TestWaive_FitsAfterAFullWindow(t *testing.T) {

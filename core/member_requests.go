@@ -120,14 +120,16 @@ func (n *Node) decideMemberRequest(o MemberRequest, inherited bool) Outcome {
 // Only a master that is serving reads may report success. Such a master has the latest membership,
 // and its barrier proves that the current voters can choose an entry.
 func (n *Node) advanceMemberRequest(o MemberRequest) Outcome {
-	switch awaited := n.Awaited(); {
+	awaited := n.Awaited()
+	blocked := len(awaited) > 0 && len(n.proposer.inFlight) > 0 // an idle master polls the voters instead
+	switch {
 	case n.proposer.role != RoleMaster:
 		return notMaster
 	case !o.wellFormed():
 		return refusedBy(Obstacle{Kind: ObstacleMalformed})
-	case len(awaited) > 0 && o.Repeated:
+	case blocked && o.Repeated:
 		return Obstacle{Kind: ObstacleDatacentreDown, Datacentre: awaited[0]}.outcome(ReasonPending)
-	case len(awaited) > 0:
+	case blocked:
 		return refusedBy(Obstacle{Kind: ObstacleDatacentreDown, Datacentre: awaited[0]})
 	case n.changingMembers():
 		return pending("a membership change is being committed")
