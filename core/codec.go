@@ -132,6 +132,10 @@ func appendPlaceTrailer(dst []byte, e *Envelope) []byte {
 		return appendBallot(dst, m.Ballot)
 	case *ReportReply:
 		return appendUint64(dst, uint64(m.Period))
+	case *Heartbeat:
+		return appendUint64(dst, uint64(m.Dispute))
+	case *HeartbeatReply:
+		return appendUint64(dst, uint64(m.Dispute))
 	default:
 		return dst
 	}
@@ -149,6 +153,10 @@ func (d *decoder) placeTrailer(e *Envelope) {
 		m.Ballot = d.ballot()
 	case *ReportReply:
 		m.Period = time.Duration(d.U64())
+	case *Heartbeat:
+		m.Dispute = SeatSet(d.U64())
+	case *HeartbeatReply:
+		m.Dispute = SeatSet(d.U64())
 	default:
 	}
 }

@@ -89,12 +89,13 @@ type digestTable struct {
 	disputed [digestKinds]Instance     // newest instance with a mismatch and no majority, or 0
 	verdict  Verdict                   // overall result of the comparisons
 	reason   string                    // human-readable description of the last mismatch
-	// dissenters holds the voters whose checksums have differed since this node became unverified.
+	// dissenters holds the voters whose checksums have differed since this node became unverified. It can
+	// begin with the dissenters of an earlier process or of a peer (see dispute.go).
 	dissenters SeatSet
 	// copiedAt is the instance at which the store was installed or opened as an unverified copy, or 0.
 	copiedAt Instance
-	// freezeAt is when a master with an unresolved digest mismatch next proposes a checkpoint, in
-	// order to obtain new digests.
+	// freezeAt is when a master next proposes a checkpoint, in order to obtain new digests for its
+	// own dispute or for that of a follower.
 	freezeAt Time
 	freezes  int // number of checkpoints proposed to resolve the mismatch
 }
@@ -352,7 +353,7 @@ func (n *Node) updateVerdict(m *keptDigest) {
 	switch {
 	case data.Met(n.confirming(m)):
 		n.verify(m)
-	case data.Met(m.agree) && len(m.differ) == 0 && n.digests.dissenters&n.identity.voters&^m.agree == 0:
+	case data.Met(m.agree) && len(m.differ) == 0 && n.dissentersAgree(m):
 		n.endDispute(k, m.Instance)
 	case m.Instance <= n.digests.verified[k] || len(m.differ) == 0:
 	case m.majorityDiffers(data):
@@ -361,13 +362,9 @@ func (n *Node) updateVerdict(m *keptDigest) {
 	default:
 		n.digests.reason = fmt.Sprintf("%v at %d: %v have %x, seat %d has %x: no majority without unverified copies",
 			m.Kind, m.Instance, m.agree, m.Sum[:4], m.differ[0].seat, m.differ[0].sum[:4])
+		n.digests.dissenters &^= m.agree // joinDispute may have adopted the source of this copy as a dissenter
 		for _, d := range m.differ {
-			n.digests.dissenters = n.digests.dissenters.With(d.seat)
-		}
-		n.digests.disputed[k] = max(n.digests.disputed[k], m.Instance)
-		if n.digests.verdict == VerdictNone {
-			n.digests.verdict = VerdictUnverified
-			n.digests.freezeAt = n.now.Add(n.cfg.LeasePeriod / 5)
+			n.beginDispute(k, m.Instance, d.seat)
 		}
 	}
 }
@@ -421,6 +418,7 @@ func (n *Node) forgetDigestsOf(seat Seat) {
 		}
 	}
 	n.forgetDissent(SeatSet(0).With(seat))
+	n.digests.dissenters &^= SeatSet(0).With(seat)
 }
 
 // forgetDissent discards the differing checksums of voters that may have replaced their state since they

@@ -119,7 +119,7 @@
 //	ancestor.go, succession.go              recovered clusters, and stopping the members of the old one
 //	founding.go                             the voters for which a recovered cluster waits, and second recoveries
 //	startup.go                              what a starting voter learns from its peers before it votes or campaigns
-//	digests.go                              detection of diverged state machines
+//	digests.go, dispute.go                  detection of diverged state machines
 //	space.go                                limiting old MVCC versions and discarding data when a disk is full
 //	archive.go                              the ID of the archive, and messages about unarchived entries
 //	archiver.go                             the interface of the component that takes continuous backups

@@ -137,7 +137,7 @@ func (n *Node) heartbeat() {
 	others := len(n.effects.Send)
 	n.broadcast(&Heartbeat{B: n.proposer.ballot, Round: n.lease.round, Period: n.cfg.LeasePeriod,
 		First: n.proposer.first, Commit: n.learner.commit, Last: n.learner.commit + Instance(len(n.proposer.inFlight)),
-		Digests: n.digestReports()})
+		Digests: n.digestReports(), Dispute: n.disputeParties()})
 	n.broadcast(&Renew{B: n.proposer.ballot, Round: n.lease.round, Period: n.cfg.LeasePeriod, Commit: n.learner.commit})
 	// Move the heartbeats to the front of the send queue. Otherwise they could wait behind a new
 	// master's re-proposed values, which can take most of a lease period to transmit.
@@ -213,8 +213,10 @@ func (n *Node) onHeartbeat(from Seat, m *Heartbeat) {
 	n.campaignAfter(n.lease.grantEnd, n.jitter())
 	n.learnCommit(from, m.B, m.Commit)
 	ready := n.updateReadiness(m.Commit, afterSilence)
+	n.joinDispute(from, m.Dispute)
 	n.onMasterDigests(from, m.Digests)
-	reply := &HeartbeatReply{B: m.B, Round: m.Round, Granted: true, Promised: n.acceptor.promised, Digests: n.newestDigests(),
+	reply := &HeartbeatReply{B: m.B, Round: m.Round, Granted: true, Promised: n.acceptor.promised,
+		Digests: n.newestDigests(), Dispute: n.disputeParties(),
 		Last: n.acceptor.contiguous(m.B, max(m.First, n.learner.commit+1)), Commit: n.learner.commit,
 		Ready: ready, WantsToLead: ready && n.wantsToLead(), Lags: n.lags(m.Commit, afterSilence),
 		UnverifiedCopy: n.UnverifiedCopy()}
@@ -263,6 +265,7 @@ func (n *Node) onHeartbeatReply(from Seat, m *HeartbeatReply) {
 	if m.Granted {
 		n.countGrant(from, m.Round)
 	}
+	n.joinDispute(from, m.Dispute)
 	n.onFollowerDigests(from, m.Digests, m.UnverifiedCopy)
 	if n.proposer.role != RoleMaster { // stepped down because the digests showed divergence
 		return
@@ -281,6 +284,9 @@ func (n *Node) onHeartbeatReply(from Seat, m *HeartbeatReply) {
 		n.handOverToPreferred(from)
 	}
 	n.resend(from, max(m.Last, m.Commit), r.sentAt)
+	if m.Dispute != 0 {
+		n.freezeForFollower()
+	}
 }
 
 // extendLease extends the lease based on the newest heartbeat round that a majority has granted

@@ -211,6 +211,9 @@ type (
 		Commit  Instance
 		Last    Instance
 		Digests []DigestReport
+		// Dispute holds the sender and its dissenters while the sender has VerdictUnverified, and is otherwise
+		// empty. It is indexed by position in the sorted list of voters. Protocol version 9 has added it.
+		Dispute SeatSet
 	}
 	// HeartbeatReply is the response to a Heartbeat. If Granted is set, the sender is bound to
 	// honour the lease.
@@ -235,6 +238,7 @@ type (
 		Digests     []Digest
 		// UnverifiedCopy is the sender's Node.UnverifiedCopy. It is false before UnverifiedCopySince.
 		UnverifiedCopy bool
+		Dispute        SeatSet // see Heartbeat.Dispute
 	}
 
 	// Renew repeats the lease request of the Heartbeat with the same Round in the urgent lane, so

@@ -66,6 +66,7 @@ func New(cfg Config, r Restored, now Time) (*Node, error) {
 	n.acceptor.restore(r)
 	n.restoreVoidID(r)
 	n.restoreDamage(r)
+	n.restoreDispute(r.Dissenters)
 	n.beginStartWait()
 	n.log.restore(r)
 	if r.Committed != nil {

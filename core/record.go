@@ -72,6 +72,8 @@ type Restored struct {
 	Fence Ballot
 	// UnverifiedCopy is the result of Snapshotter.UnverifiedCopy.
 	UnverifiedCopy bool
+	// Dissenters holds the disks of the last stored result of Node.Dissenters.
+	Dissenters []Incarnation
 	// Committed is the value chosen at instance Commit, or nil if the log does not hold it.
 	Committed Value
 	// Entries contains the accepted entry with the highest ballot for each instance above Commit,

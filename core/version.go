@@ -39,6 +39,7 @@ import (
 //	   A member call is bound to the ballot of one master (see member_calls.go).
 //	   A handshake reports how the dialler's cluster lists the listener (see Called).
 //	   A ReportReply carries the lease period of the master.
+//	   Heartbeats, their responses and the incident file record a dispute about digests (see dispute.go).
 const (
 	// OldestVersion is the lowest protocol version that this binary supports.
 	OldestVersion byte = 6

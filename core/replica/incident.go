@@ -104,6 +104,20 @@ func (in *incidents) noteSolitude(now core.Time) {
 	}
 }
 
+// noteDissenters makes a change of core.Node.Dissenters durable in the same way as an incident. The store cannot
+// record it, because a node may stop before its next checkpoint.
+func (in *incidents) noteDissenters(now core.Time) {
+	var disks []core.Incarnation
+	for _, v := range in.r.node.Dissenters() {
+		disks = append(disks, v.Incarnation)
+	}
+	if version, _ := in.r.node.Version(); version >= core.DisputeSince && !slices.Equal(disks, in.file.dissenters) {
+		in.file.dissenters = disks
+		in.dirty = true
+		in.retryAt = now
+	}
+}
+
 // Acknowledge clears all incidents of this node. The Response is delivered once the change is
 // durable. Its Result is the []Incident that were cleared. After an error, they are still reported.
 func (r *Replica) Acknowledge(now core.Time, tag any) {
@@ -214,6 +228,8 @@ func unreadableIncidents(name string) Incident {
 //	   …  suffix of the files that were last set aside
 //	   2  number of incidents
 //	   …  for each incident, oldest first: 1 byte that is 1 if it was acknowledged, kind, text, ID
+//	   1  number of dissenters, which is 0 in the padding that earlier releases have written
+//	   …  for each dissenter: the 16 bytes of its core.Incarnation
 //
 // Integers are little-endian, and a string is a u16 length followed by its bytes.
 const (
@@ -234,6 +250,8 @@ type incidentFile struct {
 	solitude core.Solitude
 	suffix   string
 	records  []incidentRecord
+	// dissenters holds the disks of core.Node.Dissenters. The slice is replaced, never modified.
+	dissenters []core.Incarnation
 }
 
 type incidentRecord struct {
@@ -301,6 +319,10 @@ func (f *incidentFile) encode() []byte {
 		b = le.AppendText(b, record.Text)
 		b = le.AppendText(b, record.ID)
 	}
+	b = append(b, byte(len(f.dissenters)))
+	for _, dissenter := range f.dissenters {
+		b = append(b, dissenter[:]...)
+	}
 	b = append(b, make([]byte, disk.SectorSize-len(b)%disk.SectorSize)...)
 	binary.LittleEndian.PutUint32(b, crc32.Checksum(b[4:], castagnoli))
 	return append(b, b...)
@@ -317,6 +339,10 @@ func decodeIncidentFile(half []byte) *incidentFile {
 	f := &incidentFile{joins: flags&1 != 0, solitude: core.Solitude(flags >> 1), suffix: in.Text()}
 	for range in.U16() {
 		f.records = append(f.records, incidentRecord{acknowledged: in.Bool(), Incident: Incident{Kind: IncidentKind(in.Text()), Text: in.Text(), ID: in.Text()}})
+	}
+	f.dissenters = make([]core.Incarnation, in.U8())
+	for k := range f.dissenters {
+		copy(f.dissenters[k][:], in.Take(len(core.Incarnation{})))
 	}
 	if in.Failed {
 		return nil

@@ -215,6 +215,7 @@ func restore(cfg Config, d disk.Disk, sm StateMachine, log *tlog.Log, opened *tl
 	}
 	opened.Restored.Joins = opened.StoreKept || incidents.file.joins
 	opened.Restored.Solitude = incidents.file.solitude
+	opened.Restored.Dissenters = incidents.file.dissenters
 	opened.Restored.Committed = chosenValue(log, opened.Restored.Commit)
 	marked, err := findMarker(d, cfg.Dir)
 	if err != nil {
@@ -242,6 +243,7 @@ func restore(cfg Config, d disk.Disk, sm StateMachine, log *tlog.Log, opened *tl
 		r.recovery = append(r.recovery, fmt.Sprintf("the store is at instance %d but the log begins at %d: a snapshot is required", sm.Applied(), opened.Base))
 		r.rebuild(now)
 	}
+	r.divergence.checkVerdict(now)
 	r.publish()
 	return r, nil
 }

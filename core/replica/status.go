@@ -256,8 +256,8 @@ type ProtocolStatus struct {
 	Version, MaxVersion byte
 	Since               core.Instance
 	Functions           []string // names of the user functions registered on this node
-	// Awaited lists the datacentres whose votes are still required for a value that a majority has
-	// already accepted.
+	// Awaited lists the datacentres without which the master cannot commit an update, although a majority
+	// responds.
 	Awaited []string
 	// ProgressUntil is the time until which updates can be expected to commit, judging by recent
 	// heartbeats.
@@ -275,11 +275,18 @@ type ProtocolStatus struct {
 	// ballot. It is empty if there was none.
 	RejectedBallot string
 	Divergence     string
+	// Dissenters names the voters of core.Node.Dissenters, and UnverifiedCopy is core.Node.UnverifiedCopy.
+	Dissenters     []string
+	UnverifiedCopy bool
 }
 
 func (r *Replica) protocolStatus() ProtocolStatus {
 	n := r.node
-	s := ProtocolStatus{Rule: n.Rule(), Setting: n.Setting(), Awaited: n.Awaited(), Differences: n.Differences(), Divergence: n.Divergence()}
+	s := ProtocolStatus{Rule: n.Rule(), Setting: n.Setting(), Awaited: n.Awaited(), Differences: n.Differences(),
+		Divergence: n.Divergence(), UnverifiedCopy: n.UnverifiedCopy()}
+	for _, v := range n.Dissenters() {
+		s.Dissenters = append(s.Dissenters, v.Name)
+	}
 	s.MaxVersion = n.MaxVersion()
 	s.Functions = r.sm.Functions()
 	s.ProgressUntil = n.ProgressUntil()

@@ -22,7 +22,15 @@ const (
 
 // Diverged is the next step that the diagnosis of a whole cluster gives for a node with replica.WaitDiverged.
 const Diverged = "read its log, and keep the store file that it moves aside. It rebuilds its state automatically if a " +
-	"majority agrees. If none does, stop the nodes and run arakoon cluster recover on one whose data is correct"
+	"majority agrees. If none does, start all voters and run arakoon status again"
+
+// ChooseStore is the next step for a cluster in which no majority confirms any store. A step for each store follows it.
+const ChooseStore = "keep all files and start every voter, which may decide the matter. Otherwise choose one of the " +
+	"stores below. That keeps the logs and all acknowledged updates, but an error in the chosen store becomes " +
+	"permanent. To find the wrong one, stop the nodes, compare the output of arakoon node inspect store FILE --dump " +
+	"--values, and check the differing keys against your application or a backup. If the disk of a voter is lost, " +
+	"start that voter with empty directories, which gives up the comparison with its store. Avoid arakoon cluster " +
+	"recover, which also gives up the updates that the log of the survivor lacks"
 
 // ServeAlone returns the sentence that names the override for a new cluster that waits for its voters.
 func ServeAlone(survivor string) string {
@@ -124,8 +132,8 @@ var waitTexts = map[replica.WaitReason]string{
 	replica.WaitDiverged: "this node's state differs from that of the other nodes: its store is being moved aside " +
 		"and will be replaced by a snapshot",
 	replica.WaitUnverified: "the nodes' states differ and no majority agrees: no node is serving requests. Next: " +
-		"keep all files and start all voters. If there is still no agreement, stop the nodes and run arakoon cluster " +
-		"recover on one whose data is correct",
+		"keep all files and start all voters. If there is still no agreement, run arakoon status, which lists the " +
+		"stores that agree and explains how to choose one",
 	replica.WaitSnapshot: "the store is older than the start of the log: waiting for a snapshot. If no other node " +
 		"with a store can be brought back, stop the node and run arakoon cluster recover {node}, which shows " +
 		"what is left",

@@ -30,6 +30,11 @@ type Health struct {
 	Behind   bool   `json:"behind,omitempty"`    // the node lags or is rebuilding its state
 	Hanging  string `json:"hanging,omitempty"`   // description of an operation that is stuck
 	Waiting  string `json:"waiting,omitempty"`   // reason why the node cannot participate fully
+	// Dissenters lists the voters whose stores differ from that of this node, until a majority has decided
+	// which one is correct.
+	Dissenters []string `json:"dissenters,omitempty"`
+	// UnverifiedCopy is true if the store came from a snapshot whose state no majority has confirmed yet.
+	UnverifiedCopy bool `json:"unverified_copy,omitempty"`
 	// StoppedByCall is true if the node has created a cluster, and has stopped because another one lists it as a member.
 	StoppedByCall bool `json:"stopped_by_call,omitempty"`
 	// SizeExceeded is true while the live data exceeds max_data_bytes, so that the node refuses updates that add data.
@@ -72,7 +77,7 @@ type Health struct {
 	// FailedChecks names the readiness checks that fail. It is empty if the node is ready, and nil if the
 	// node runs release 0.2.0.
 	FailedChecks []string `json:"failed_checks"`
-	// Awaited lists the datacentres whose missing acknowledgement is blocking updates.
+	// Awaited lists the datacentres without which the master cannot commit an update, even if none is waiting.
 	Awaited []string `json:"awaited,omitempty"`
 	// Waived lists the datacentres that an operator has exempted from the locality rule, so that
 	// updates are committed without their acknowledgement.

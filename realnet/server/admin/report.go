@@ -24,6 +24,7 @@ func (s *Server) health(st *replica.Status) *clusterinfo.Health {
 		LostFile: st.Repair.Lost(), Damaged: st.Repair.Damaged() || len(st.Log.Damage) > 0,
 		Repair: advice.Repair(st), RepairStuck: st.Repair.Stuck,
 		Diverged: st.Verdict != core.VerdictNone, Behind: st.Rebuilding || lagFailing(s, st) != "",
+		Dissenters: st.Protocol.Dissenters, UnverifiedCopy: st.Protocol.UnverifiedCopy,
 		Hanging: s.hanging(&vitals), TooLarge: s.tooLarge(),
 		Waiting:   s.advise(cmp.Or(s.whyExcluded(st), advice.Waiting(st))),
 		Undecided: undecidedInstance(st), Awaited: st.Protocol.Awaited, Waived: st.Protocol.Setting.Waived,

@@ -57,9 +57,12 @@ func (n *node) recordRetentionChange(kind replica.JobKind) {
 }
 
 // recordExports postpones the retention check while a peer is reading a snapshot, because the
-// export pins the log entries that follow the snapshot.
+// export pins the log entries that follow the snapshot. A dispute about digests pins the whole log.
 func (n *node) recordExports() {
-	if n.Up && n.Replica != nil && n.Replica.Status(n.Clk.At(n.W.Now)).Exports > 0 {
+	if !n.Up || n.Replica == nil {
+		return
+	}
+	if s := n.Replica.Status(n.Clk.At(n.W.Now)); s.Exports > 0 || s.Verdict == core.VerdictUnverified {
 		n.retention.changedAt = n.W.Now
 	}
 }

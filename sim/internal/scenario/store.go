@@ -24,6 +24,10 @@ func storeScenarios() []Scenario {
 		o.Chunk = 2000
 		o.Compress = true
 	}
+	compareOften := func(o *config.Options) {
+		short(o)
+		o.Period = 1
+	}
 	return []Scenario{
 		{Name: "collapse", About: "the log stays short under load, an operator's collapse shortens it further, and restarts replay only the entries after the checkpoint",
 			Bug: "collapse-too-far", script: runCollapse, opts: short},
@@ -58,10 +62,11 @@ func storeScenarios() []Scenario {
 		{Name: "divergence", About: "a node whose store has diverged is detected by its digest, stops serving, keeps the diverged file and installs a snapshot",
 			Bug: "marks-not-compared", script: runDivergence, opts: short},
 		{Name: "diverged-copy", About: "a diverged node and a copy of its store do not outvote the correct node, even after a restart: all three stop serving",
-			Bug: "copy-outvotes", script: runDivergedCopy, opts: func(o *config.Options) {
-				short(o)
-				o.Period = 1
-			}},
+			Bug: "copy-outvotes", script: runDivergedCopy, opts: compareOften},
+		{Name: "dispute-restart", About: "a diverged node and a copy of its store serve nothing while the correct node is down, even after restarts, until an operator chooses a store",
+			Bug: "dispute-forgotten", script: runDisputeRestart, opts: compareOften},
+		{Name: "dispute-copy", About: "a copy of a diverged store joins the dispute of its source, although it has never met the correct node",
+			Bug: "dispute-not-joined", script: runDisputeCopy, opts: compareOften},
 		{Name: "verified-copy", About: "a store from an unconfirmed snapshot counts again once a majority agrees with it, and helps to repair a diverged node",
 			Bug: "copy-never-verified", script: runVerifiedCopy, opts: short},
 		{Name: "read-only", About: "a read-only node refuses every update and serves reads",
@@ -298,14 +303,11 @@ func divergeAndRepair(s *stage.Stage, odd *cluster.Node) string {
 	return fmt.Sprintf("digests_compared=%d evidence=%s found_and_rebuilt_in=%s", compared, evidence, cluster.FormatTime(took))
 }
 
-// runDivergedCopy lets a node install the snapshot of a diverged store while the only correct node is down.
-func runDivergedCopy(s *stage.Stage) string {
-	odd := s.Boot()
-	if odd == nil {
-		return ""
-	}
-	correct := s.Others(odd)[0]
-	away := s.Others(odd)[1]
+// copyDivergedStore lets the store of odd diverge. The node away then installs its snapshot, while the only
+// correct node is down.
+func copyDivergedStore(s *stage.Stage, odd *cluster.Node) (correct, away *cluster.Node) {
+	correct = s.Others(odd)[0]
+	away = s.Others(odd)[1]
 	s.LeaveBehind(away)
 	odd.WillDiverge = true
 	s.Write(odd, nil)
@@ -313,6 +315,88 @@ func runDivergedCopy(s *stage.Stage) string {
 	s.Crash(correct)
 	s.StartNode(away)
 	s.Until("the diverged store is copied", 100, func() bool { return away.Diverged && away.IsRunning() && away.Machine.Installed() })
+	return correct, away
+}
+
+// requireNoService fails if any of the nodes is willing to serve requests during the next 20 lease periods.
+func requireNoService(s *stage.Stage, nodes ...*cluster.Node) {
+	for range 200 {
+		for _, n := range nodes {
+			if !s.OK() || !n.IsRunning() {
+				continue
+			}
+			view, _, readable := n.Replica.Reads().Local()
+			if readable {
+				view.Release()
+			}
+			if readable || s.Status(n).Verdict == core.VerdictNone {
+				s.Failf("n%d serves a diverged store while the correct node is down", n.Seat)
+			}
+		}
+		s.Wait(1)
+	}
+}
+
+// runDisputeCopy keeps the correct node down, so that the copy never sees a mismatch itself.
+func runDisputeCopy(s *stage.Stage) string {
+	odd := s.Boot()
+	if odd == nil {
+		return ""
+	}
+	correct, away := copyDivergedStore(s, odd)
+	s.Wait(20)
+	requireNoService(s, odd, away)
+	s.StartNode(correct)
+	s.Wait(50)
+	if s.OK() && correct.Diverged {
+		s.Failf("n%d has replaced the only correct store with a snapshot", correct.Seat)
+	}
+	s.Converge()
+	return fmt.Sprintf("diverged=n%d copy=n%d correct=n%d", odd.Seat, away.Seat, correct.Seat)
+}
+
+// runDisputeRestart restarts a diverged node and the copy of its store while the correct node is down. An
+// operator then moves both stores aside.
+func runDisputeRestart(s *stage.Stage) string {
+	odd := s.Boot()
+	if odd == nil {
+		return ""
+	}
+	correct, away := copyDivergedStore(s, odd)
+	s.Wait(20)
+	wrong := []*cluster.Node{odd, away}
+	for _, n := range wrong {
+		s.Crash(n)
+	}
+	for _, n := range wrong {
+		s.StartNode(n)
+	}
+	requireNoService(s, wrong...)
+	for _, n := range wrong {
+		s.Crash(n)
+		if err := n.Disk.Remove(cluster.StorePath); err != nil {
+			s.Failf("cannot remove the store of n%d: %v", n.Seat, err)
+		}
+	}
+	for _, n := range s.Nodes {
+		s.StartNode(n)
+	}
+	s.Master(200)
+	s.WriteMany(3)
+	s.Converge()
+	if s.OK() && s.Budget.Diverged() != 0 {
+		s.Failf("the stores of %v are still diverged", s.Budget.Diverged())
+	}
+	return fmt.Sprintf("diverged=n%d copy=n%d correct=n%d", odd.Seat, away.Seat, correct.Seat)
+}
+
+// runDivergedCopy lets a node install the snapshot of a diverged store while the only correct node is down.
+func runDivergedCopy(s *stage.Stage) string {
+	odd := s.Boot()
+	if odd == nil {
+		return ""
+	}
+	correct, away := copyDivergedStore(s, odd)
 	s.Crash(away)
 	s.StartNode(away)
 	s.StartNode(correct)

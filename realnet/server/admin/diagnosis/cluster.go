@@ -10,6 +10,7 @@
 //	findings.go   the Finding type, and the list of checks in priority order
 //	master.go     cluster-wide checks: master, datacentres, membership and versions
 //	histories.go  conflicting histories, and a recovered cluster that waits for its voters
+//	stores.go     stores that differ although no majority confirms one of them
 //	nodes.go      per-node checks
 //	backup.go     checks and description of continuous backup
 //	outage.go     whether the cluster works without certain voters

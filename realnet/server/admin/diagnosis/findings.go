@@ -48,7 +48,7 @@ type check func(c *Cluster) []Finding
 // before their effects.
 var checks = []check{
 	awaitedVoters, conflicts, otherClusters,
-	eachHealth(diverged), eachHealth(repairing), noMaster, awaitedDatacentres, eachHealth(diskLow),
+	differingStores, eachHealth(repairing), noMaster, awaitedDatacentres, eachHealth(diskLow),
 	eachHealth(sizeExceeded),
 	eachHealth(incidents), reported(Critical, fenced),
 	reported(Warning, refusedByTLS), eachHealth(hanging), idleStandby, unresponsiveNodes, withoutVotes,

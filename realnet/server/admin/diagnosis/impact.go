@@ -16,7 +16,7 @@ func (c *Cluster) NextFailure() string {
 	switch {
 	case c.silent(), c.master() != nil && m.Voters == 0:
 		return "Unknown."
-	case c.master() == nil && (c.Local.Fenced || c.Local.Health.StoppedByCall):
+	case c.master() == nil && (c.Local.Fenced || c.Local.Health.StoppedByCall || c.Local.Health.Diverged):
 		return "Updates and reads have already stopped."
 	case c.master() == nil:
 		return "Updates and consistent reads have already stopped. Running nodes still serve local reads."
