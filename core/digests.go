@@ -92,6 +92,9 @@ type digestTable struct {
 	// dissenters holds the voters whose checksums have differed since this node became unverified. It can
 	// begin with the dissenters of an earlier process or of a peer (see dispute.go).
 	dissenters SeatSet
+	// adopted holds the dissenters that only a peer has reported. A mismatch that this node sees itself
+	// supersedes them, because that peer may not be the source of this copy, and they may agree with it.
+	adopted SeatSet
 	// copiedAt is the instance at which the store was installed or opened as an unverified copy, or 0.
 	copiedAt Instance
 	// freezeAt is when a master next proposes a checkpoint, in order to obtain new digests for its
@@ -362,7 +365,8 @@ func (n *Node) updateVerdict(m *keptDigest) {
 	default:
 		n.digests.reason = fmt.Sprintf("%v at %d: %v have %x, seat %d has %x: no majority without unverified copies",
 			m.Kind, m.Instance, m.agree, m.Sum[:4], m.differ[0].seat, m.differ[0].sum[:4])
-		n.digests.dissenters &^= m.agree // joinDispute may have adopted the source of this copy as a dissenter
+		n.digests.dissenters &^= n.digests.adopted
+		n.digests.adopted = 0
 		for _, d := range m.differ {
 			n.beginDispute(k, m.Instance, d.seat)
 		}

@@ -54,6 +54,7 @@ func (n *Node) joinDispute(from Seat, parties SeatSet) {
 			n.disputeAll(seat, n.digests.copiedAt)
 		}
 	}
+	n.digests.adopted = n.digests.dissenters
 }
 
 // disputeAll records a mismatch whose details are unknown. Both kinds of digests must agree at instance i or later

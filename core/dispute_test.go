@@ -82,7 +82,6 @@ func TestDispute_ACopyDoesNotListItsSourceAsADissenter(t *testing.T) {
 	b := s.n.Ballot()
 	s.hear(2, &HeartbeatReply{B: b, Round: s.n.lease.round, Granted: true, Promised: b, Last: 100, Commit: 100,
 		Digests: []Digest{digestOf(DigestContent, 100, 1)}, Dispute: 0b110})
-	s.replies(1, own)
 	require.Equal(t, []Seat{2}, dissentersOf(s.n))
 }
 

@@ -309,6 +309,7 @@ func (n *Node) codeDigests(c *coder) {
 		c.instance(&n.digests.disputed[k])
 	}
 	word(c, &n.digests.dissenters)
+	word(c, &n.digests.adopted)
 	c.instance(&n.digests.copiedAt)
 	word(c, &n.digests.verdict)
 	word(c, &n.digests.freezes)
