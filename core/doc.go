@@ -120,7 +120,7 @@
 //	founding.go                             the voters for which a recovered cluster waits before it serves
 //	yield.go                                which nodes stop when two histories meet
 //	startup.go                              what a starting voter learns from its peers before it votes or campaigns
-//	digests.go                              detection of diverged state machines
+//	digests.go, dispute.go                  detection of diverged state machines
 //	space.go                                limiting old MVCC versions and discarding data when a disk is full
 //	archive.go                              the ID of the archive, and messages about unarchived entries
 //	archiver.go                             the interface of the component that takes continuous backups
