@@ -72,6 +72,8 @@ type Restored struct {
 	Fence Ballot
 	// UnverifiedCopy is the result of Snapshotter.UnverifiedCopy.
 	UnverifiedCopy bool
+	// Dissenters holds the disks of the last stored result of Node.Dissenters.
+	Dissenters []Incarnation
 	// Committed is the value chosen at instance Commit, or nil if the log does not hold it.
 	Committed Value
 	// Earlier holds the values chosen at the instances before Commit, newest first and without gaps. The host

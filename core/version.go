@@ -42,6 +42,7 @@ import (
 //	   A cluster that is created from existing data is forming until enough voters have that data (see founding.go).
 //	   Messages and handshakes show whether a history has updates, and a history without any yields (see yield.go).
 //	   A ReportReply carries the lease period of the master.
+//	   Heartbeats, their responses and the incident file record a dispute about digests (see dispute.go).
 const (
 	// OldestVersion is the lowest protocol version that this binary supports.
 	OldestVersion byte = 6
