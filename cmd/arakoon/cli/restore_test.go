@@ -139,6 +139,7 @@ func TestRestore_ACopyRunsBesideTheOriginalAndOnlyASuccessorMakesItObsolete(t *t
 	require.NotContains(t, m.ok("m13", "arakoon restore ../full.backup --node arakoon_3 --replace --alone"),
 		"Set cluster_incarnation")
 	m.startService("m13")
+	m.ok("m13", "arakoon set shape round") // a successor without updates would yield to the original
 	m.writeConfig(fileOf(pin, 0, 3), 0)
 	m.startService("m10")
 	m.awaitOutput("m10", "arakoon node status arakoon_0", "(?s)is fenced.*keeps its files")
