@@ -33,7 +33,7 @@ func (c *cluster) recoverWithoutCopies() (unblock func()) {
 	c.WaitForStatus(node0, "to be elected", func(p admin.StatusPage) bool { return p.Role == "master" })
 	return func() {
 		for _, path := range obstacles {
-			require.NoError(c.t, os.Remove(path))
+			require.NoError(c.t, os.RemoveAll(path))
 		}
 	}
 }
@@ -115,6 +115,26 @@ func TestAdviceLeadsToAWorkingClusterIfTheSurvivorIsLostDuringTheCopy(t *testing
 	c.WaitForAdvice(`yielded.*stop ` + node0 + `, move its directories`)
 	c.startEmpty(node0)
 	c.requireHealed()
+}
+
+// One copy is complete, which is too few for five voters. The survivor and that node are the only voters.
+func TestAdviceNamesTheOnlyNodeWithACopyIfTheSurvivorIsLost(t *testing.T) {
+	t.Parallel()
+	longSubtest(t, "five voters", func(t *testing.T) {
+		c := startCluster(t, 5)
+		c.waitEqual()
+		c.KillNodes(c.Names()...)
+		unblock := c.recoverWithoutCopies()
+		require.NoError(t, os.Remove(c.StoreFile(node2)+".part"))
+		c.WaitForStatus(node2, "to vote", func(p admin.StatusPage) bool { return p.Voter })
+		c.KillNodes(node0)
+		c.WaitForAdvice(`bring back ` + node0 + `.*stop ` + node2 + ` and run arakoon cluster recover`)
+		unblock()
+		c.recoverOn(node2)
+		c.requireData()
+		c.startEmpty(node0)
+		c.requireHealed()
+	})
 }
 
 // recoverCutOffNode recovers node2 while the others do not respond. These then acknowledge another update.
