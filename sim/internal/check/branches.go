@@ -7,7 +7,7 @@ import (
 )
 
 // This file implements the part of the one-history check that concerns votes. Two nodes that have committed
-// different values must not vote for each other, and must stop once a message proves it.
+// different values must not vote for each other, and must stop once a message proves it, unless the other one can yield.
 
 // branchState is the state of that check for one process.
 type branchState struct {
@@ -15,7 +15,8 @@ type branchState struct {
 	conflicting *core.Envelope
 	// evident is true if the process can know of that conflict.
 	evident bool
-	// mustStop is true if the process is a voter, and must believe that evidence.
+	// mustStop is true if the process is a voter and must believe that evidence, and the sender has committed an
+	// acknowledged update since the branches parted. A message that does not describe the sender's updates is exempt.
 	mustStop bool
 }
 
@@ -36,7 +37,8 @@ func (n *node) noteBranchOf(env *core.Envelope) {
 	theirs := oracle.Summary{Log: other.Log, Branch: env.Branch}
 	n.branch.conflicting = env
 	n.branch.evident = theirs.ProvesConflict(oracle.Summary{Log: n.Truth.Log, Branch: own})
-	n.branch.mustStop = n.branch.evident && s.Voter && n.MustBelieve(env, &s) && s.Reopening == "" && !n.Closing
+	hasUpdates := env.QuietFrom != 0 && other.Log.AcknowledgedIn(other.SharedWith(n.Truth), env.Branch.Commit)
+	n.branch.mustStop = hasUpdates && n.branch.evident && s.Voter && n.MustBelieve(env, &s) && s.Reopening == "" && !n.Closing
 }
 
 // checkStoppedByProof checks the process after it has handled a message.

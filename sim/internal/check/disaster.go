@@ -27,11 +27,13 @@ func (n *node) checkSetAside(request *replica.Reopen) *oracle.Violation {
 	if !request.SetAside {
 		return nil
 	}
-	successor := n.W.SuccessorOf(n.Truth)
-	if v := oracle.CheckSetAside(n.Seat, successor != nil && n.Replaced()); v != nil {
-		return v
+	found := oracle.CheckSetAside(n.Seat, false)
+	for _, successor := range n.W.SuccessorsOf(n.Truth) {
+		if found != nil && n.Replaced() {
+			found = oracle.CheckJoin(n.Seat, n.Unmerged(successor, true))
+		}
 	}
-	return oracle.CheckJoin(n.Seat, n.Unmerged(successor, true))
+	return found
 }
 
 // checkStop checks that a node whose log records a stop had a reason for it.
@@ -39,7 +41,7 @@ func (n *node) checkStop() *oracle.Violation {
 	if !n.Ledger.Obsolete {
 		return nil
 	}
-	return n.Ledger.CheckStop(n.W.SuccessorOf(n.Truth) != nil)
+	return n.Ledger.CheckStop(len(n.W.SuccessorsOf(n.Truth)) > 0, n.W.HasRivalClusters())
 }
 
 // checkFounded checks the first campaign in a recovered cluster that must wait for its former voters.

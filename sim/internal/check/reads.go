@@ -101,6 +101,7 @@ func (n *node) checkFresh(r *cluster.Request, at core.Instance) {
 // chosen in the ballot of another node.
 func (n *node) checkAcknowledged(r *cluster.Request) {
 	n.checkResponse(r.Instance)
+	n.Truth.Log.NoteAcknowledged(r.Instance)
 	if !r.AnyNode {
 		n.W.Report(oracle.CheckChosenInOwnBallot(n.Truth.Log, n.Seat, n.Ledger.MemberAt(r.Instance), r.Instance))
 	}

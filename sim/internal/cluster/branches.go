@@ -24,6 +24,8 @@ type origin struct {
 	parent *Truth        // branch from which this one was split, or nil for the first
 	shared core.Instance // last instance up to which the two have chosen the same values
 	born   int64         // simulated time of the split
+	// yieldedTo is the branch to which a node of this one has most recently yielded, or nil.
+	yieldedTo *Truth
 }
 
 // SharedWith returns the last instance up to which two branches are the same, which is unbounded
@@ -107,6 +109,9 @@ func (w *World) lead(t *Truth) {
 		return
 	}
 	w.TraceCluster(trace.World, -1, "the cluster must converge to history %d", t.Number)
+	if !t.SameCluster(w.Truth) {
+		w.Disaster.returning = 0
+	}
 	w.Truth = t
 	for _, n := range w.Nodes {
 		if n.Ledger.Genesis == nil && n.fits(t) {
@@ -183,10 +188,14 @@ func (n *Node) join(t *Truth) {
 	n.diskChangedAt = min(n.diskChangedAt, t.Log.Prefix)
 }
 
+// BranchOfSender returns the branch to which the disk that has sent the message belongs, or last belonged. It returns nil
+// if the run has only one branch, or if that disk was replaced before the second one began.
+func (w *World) BranchOfSender(env *core.Envelope) *Truth { return w.branchOfDisk[env.FromInc] }
+
 // OtherBranch returns the branch of the message's sender, if the sender had committed an instance on which
 // that branch differs from the branch of n, and both belong to one cluster. Otherwise it returns nil.
 func (n *Node) OtherBranch(env *core.Envelope) *Truth {
-	t := n.W.branchOfDisk[env.FromInc]
+	t := n.W.BranchOfSender(env)
 	if t == nil || !t.SameCluster(n.Truth) || env.Branch.Commit <= t.SharedWith(n.Truth) {
 		return nil
 	}
@@ -222,6 +231,7 @@ func (n *Node) deliver(now core.Time, env *core.Envelope) {
 	}
 	n.Replica.Deliver(now, *env)
 	n.messageBranch = nil
+	n.noteYield(env)
 }
 
 // joinIfCommitted moves the node to the branch of the message that it is handling, if the step e commits a

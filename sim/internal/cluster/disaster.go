@@ -400,11 +400,16 @@ func (w *World) hasNodes(t *Truth) bool {
 
 // observe chooses the branch to which the cluster must converge, and ends the disaster once it has.
 // The newest branch may have lost its majority, if a voter has learned the older one meanwhile. If it has
-// lost all of its nodes, the operator can only recover from another branch.
+// lost all of its nodes, the operator can only recover from another branch. The operator gives a recovery up
+// if the recovered cluster has yielded before it had any update.
 func (d *Disaster) observe() {
 	w := d.w
 	if d.phase != disasterAftermath {
 		return
+	}
+	if t := w.Truth.yieldedTo; t != nil && !t.SameCluster(w.Truth) && !w.viable(w.Truth) && !w.Truth.Log.HasOwnUpdates() && w.hasNodes(t) {
+		w.Truth.yieldedTo = nil
+		w.lead(t)
 	}
 	for _, t := range slices.Backward(w.Truths) {
 		if t.SameCluster(w.Truth) && !w.viable(w.Truth) && (w.viable(t) || !w.hasNodes(w.Truth) && w.hasNodes(t)) {
@@ -429,12 +434,15 @@ func (d *Disaster) observe() {
 	d.phase = noDisaster
 }
 
-// emptyStranded lets the operator empty the nodes that a conflict has stopped although the cluster keeps a
-// master. The cluster has removed such a node, or knows of a removal that the node has missed. The operator
-// first allows time for the conflict to stop the cluster.
+// emptyStranded lets the operator empty the nodes that have stopped although the cluster keeps a master. Such a node
+// has yielded, or a mistaken recovery has fenced it. If a conflict has stopped it, the cluster has removed it, or knows of
+// a removal that it has missed. The operator first allows time for a conflict to stop the cluster.
 func (d *Disaster) emptyStranded() {
 	w := d.w
-	stranded := slices.DeleteFunc(w.RequiredNodes(), func(n *Node) bool { return !n.reportsConflict() })
+	stranded := slices.DeleteFunc(w.RequiredNodes(), func(n *Node) bool {
+		awaitsSuccessor := !n.Truth.SameCluster(w.Truth) && !w.isAbandoned(n.Truth)
+		return !n.reportsStop() || awaitsSuccessor && n.Status().Wait.Reason != replica.WaitConflict
+	})
 	switch {
 	case len(stranded) == 0 || w.Truth.Leases.Holder == core.NoSeat:
 		d.strandedAt = 0
@@ -442,7 +450,8 @@ func (d *Disaster) emptyStranded() {
 		d.strandedAt = w.Now
 	case w.Now >= d.strandedAt+2*int64(w.Opts.Lease):
 		for _, n := range stranded {
-			if n.Truth.SameCluster(w.Truth) { // otherwise an operator has already replaced the stopped cluster
+			// The operator has already replaced any other cluster.
+			if n.Truth.SameCluster(w.Truth) && n.Status().Wait.Reason == replica.WaitConflict {
 				removals := len(w.Nodes[w.Truth.Leases.Holder].Status().Members.Retired) > 0
 				w.Report(oracle.CheckStranded(n.Seat, removals))
 			}
@@ -455,7 +464,10 @@ func (d *Disaster) emptyStranded() {
 func (d *Disaster) overrideWait() {
 	w := d.w
 	for _, n := range w.RequiredNodes() {
-		if n.Truth != w.Truth || !n.IsRunning() || n.Status().Wait.Reason != replica.WaitVoters {
+		if n.Truth != w.Truth || !n.IsRunning() {
+			continue
+		}
+		if reason := n.Status().Wait.Reason; reason != replica.WaitVoters && reason != replica.WaitForming {
 			continue
 		}
 		gone := func(other *Node) bool { return !d.returning.Has(other.Seat) }

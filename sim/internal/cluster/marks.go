@@ -84,6 +84,7 @@ const (
 	MarkRecovered
 	MarkRecoveryCut
 	MarkObsolete
+	MarkYielded
 	MarkBackupVerified
 	MarkArchiveExpired
 	MarkNewArchiveTimeline
@@ -203,6 +204,7 @@ var markTable = [markEnd]markInfo{
 	MarkRecovered:          {"recovered", "an operator recovered the cluster from one survivor", 0},
 	MarkRecoveryCut:        {"recovery-cut", "a power loss interrupted a recovery", 0},
 	MarkObsolete:           {"obsolete", "a member of a replaced cluster was fenced", 0},
+	MarkYielded:            {"yielded", "a node stopped alone, because its history had no updates of its own", 0},
 	MarkBackupVerified:     {"backup-verified", "a master wrote a full backup and verified it", 0},
 	MarkArchiveExpired:     {"archive-expired", "the retention deleted an object from the archive", 0},
 	MarkNewArchiveTimeline: {"archive-history", "a master started another history in the archive", 0},

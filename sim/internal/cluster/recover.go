@@ -294,7 +294,6 @@ func (n *Node) beginCluster(values []core.Value) error {
 	t.Locality.StartAfter(point.Genesis.Start)
 	w.addBranch(t, old, t.Log.SharedWith(old.Log))
 	w.lead(t)
-	w.Disaster.returning = 0
 	for _, name := range point.Genesis.Returning {
 		w.Disaster.returning |= w.seatsOf(name)
 	}
@@ -323,7 +322,7 @@ func readRecoveryPoint(header *oracle.Batch, view *kvstore.View) (r oracle.Recov
 
 // recoverFromBest recovers the cluster from the running node that has the most entries, in whichever
 // branch. It prefers a node that no other knows to be removed, because the others would not believe that node's
-// recovery.
+// recovery, and then one that has not yielded.
 func (w *World) recoverFromBest() {
 	candidates := slices.DeleteFunc(w.NodesIn(w.Opts.Eligible(w.Seats())), func(n *Node) bool {
 		return !n.Truth.SameCluster(w.Truth) || !n.IsRunning() || !n.DiskHealthy()
@@ -338,6 +337,9 @@ func (w *World) recoverFromBest() {
 	}
 	if believed := slices.DeleteFunc(slices.Clone(candidates), (*Node).knownAsRemoved); len(believed) > 0 {
 		candidates = believed
+	}
+	if kept := slices.DeleteFunc(slices.Clone(candidates), (*Node).hasYielded); len(kept) > 0 {
+		candidates = kept
 	}
 	if len(candidates) > 0 {
 		w.Recover(slices.MaxFunc(candidates, func(a, b *Node) int { return cmp.Compare(a.Position(), b.Position()) }),
@@ -359,12 +361,22 @@ func (n *Node) noteReplacement(env *core.Envelope) {
 	}
 	s := n.Status()
 	n.replaced = s.Ancestry.Obsolete || n.mustStopFor(env, &s)
-	n.W.Coverage.HitIf(n.replaced && n.W.SuccessorOf(n.Truth) != nil, MarkObsolete)
+	n.W.Coverage.HitIf(n.replaced && len(n.W.SuccessorsOf(n.Truth)) > 0, MarkObsolete)
 	n.W.Coverage.HitIf(s.Ancestry.Notice.ReportsConflict(), MarkStopped)
+}
+
+// noteYield records that the message that the node has just handled has made it yield.
+func (n *Node) noteYield(env *core.Envelope) {
+	if !n.replaced && n.W.Disaster.struck && n.Status().Ancestry.Yielded {
+		n.replaced = true
+		n.Truth.yieldedTo = n.W.BranchOfSender(env)
+		n.W.Coverage.Hit(MarkYielded)
+	}
 }
 
 // mustStopFor reports whether a message informs the node that its cluster has ended. A node need not believe a
 // sender that it knows to be removed, or a report of a conflict from a sender that may have missed a removal.
+// A node that has a master need not believe a successor before that has acknowledged an update.
 func (n *Node) mustStopFor(env *core.Envelope, s *replica.Status) bool {
 	own := n.dataCluster()
 	// The process enters its cluster only when it learns that the genesis is durable.
@@ -377,7 +389,10 @@ func (n *Node) mustStopFor(env *core.Envelope, s *replica.Status) bool {
 		informed := env.Branch.Commit >= s.Members.Instance || len(s.Members.Retired) == 0
 		return env.Cluster == own && (!m.ReportsConflict() || s.Voter && informed)
 	case *core.Identity:
-		return m.Genesis != nil && m.Genesis.Ancestor(own) != nil
+		if m.Genesis == nil || m.Genesis.Ancestor(own) == nil {
+			return false
+		}
+		return s.Master == "" || n.W.BranchOfSender(env).Log.AcknowledgedIn(m.Genesis.Start, env.Branch.Commit)
 	default:
 		return false
 	}
@@ -408,10 +423,10 @@ func (n *Node) needsWipe() bool {
 	if !n.isObsolete() || n.Truth.SameCluster(n.W.Truth) {
 		return false
 	}
-	if n.Ledger.Conflict {
+	kept := successor.Genesis.Ancestor(n.dataCluster())
+	if n.Ledger.Conflict || kept == nil {
 		return true
 	}
-	kept := successor.Genesis.Ancestor(n.dataCluster())
 	beforeTail := kept.Through - core.Instance(len(kept.Tail))
 	if kept.Certain < min(beforeTail, max(n.Position(), n.Ledger.Last)) {
 		return true // a genesis omits the hashes of an old ancestor's undecided values
@@ -424,19 +439,33 @@ func (n *Node) needsWipe() bool {
 			return true
 		}
 	}
-	next := n.W.SuccessorOf(n.Truth)
+	next := n.W.Truth
+	for next.parent != nil && !next.parent.SameCluster(n.Truth) {
+		next = next.parent
+	}
 	forked := n.Truth.Log.SharedWith(next.Log) < min(n.Position(), next.Log.Genesis.Start)
 	return forked || n.Unmerged(next, false) != 0
 }
 
-// SuccessorOf returns the branch that was recovered directly from the cluster of t.
-func (w *World) SuccessorOf(t *Truth) *Truth {
+// SuccessorsOf returns the branches that were recovered directly from the cluster of t.
+func (w *World) SuccessorsOf(t *Truth) (all []*Truth) {
 	for _, other := range w.Truths[1:] {
 		if !other.SameCluster(t) && other.parent.SameCluster(t) {
-			return other
+			all = append(all, other)
 		}
 	}
-	return nil
+	return all
+}
+
+// HasRivalClusters reports whether an operator has recovered one cluster twice.
+func (w *World) HasRivalClusters() bool {
+	return slices.ContainsFunc(w.Truths, func(t *Truth) bool { return len(w.SuccessorsOf(t)) > 1 })
+}
+
+// isAbandoned reports whether t belongs to a recovered cluster that the operator has given up, because it is neither
+// the cluster of World.Truth nor one of its ancestors.
+func (w *World) isAbandoned(t *Truth) bool {
+	return !t.SameCluster(w.Truth) && w.Truth.Log.Genesis.Ancestor(t.Log.Genesis.Cluster) == nil
 }
 
 // reportsUnmerged reports whether the node needs a wipe and gives that as its reason for waiting. It does not
@@ -445,10 +474,13 @@ func (n *Node) reportsUnmerged() bool {
 	return n.needsWipe() && n.Replica.Status(n.ClockFn()).Wait.Reason == replica.WaitObsoleteUnmerged
 }
 
-// reportsConflict reports whether the node has stopped because of a conflict, and knows of no recovery since.
-func (n *Node) reportsConflict() bool {
-	return n.IsRunning() && n.Status().Wait.Reason == replica.WaitConflict
+// reportsStop reports whether the node is obsolete, and is not about to join a recovered cluster.
+func (n *Node) reportsStop() bool {
+	return n.IsRunning() && n.Status().Ancestry.Obsolete && n.Status().Wait.Reason != replica.WaitObsoleteComparing
 }
+
+// hasYielded reports whether the node is running and has given way to another branch.
+func (n *Node) hasYielded() bool { return n.IsRunning() && n.Status().Ancestry.Yielded }
 
 // distrustsSuccessor reports whether a member of a replaced cluster knows every member that could invite it
 // to the recovered cluster as removed. It may then not even become obsolete.
@@ -462,11 +494,16 @@ func (n *Node) distrustsSuccessor() bool {
 	})
 }
 
-// wipeObsolete lets the operator move away the files of the old members that must not do so
-// themselves, once they have reported that they keep their files.
+// wipeObsolete lets the operator move away the files of the members of other clusters that must not do so
+// themselves, once they have reported that they keep their files. A node of an abandoned cluster gets the chance to
+// yield, unless the cluster that the operator wants has no master to yield to.
 func (w *World) wipeObsolete() {
 	for _, n := range w.Nodes {
-		if n.reportsUnmerged() || !n.Truth.SameCluster(w.Truth) && n.distrustsSuccessor() {
+		if n.Truth.SameCluster(w.Truth) {
+			continue
+		}
+		unwanted := n.IsRunning() && w.isAbandoned(n.Truth) && w.Truth.Leases.Holder == core.NoSeat
+		if n.reportsUnmerged() || n.hasYielded() || unwanted || n.distrustsSuccessor() {
 			w.emptyDirectories(n)
 		}
 	}

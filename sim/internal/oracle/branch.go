@@ -63,6 +63,7 @@ func (g *ChosenLog) Fork(ledgers []*Ledger, changed func(*Configuration)) *Chose
 			to.Chosen = from.Chosen
 			to.Digest = from.Digest
 			to.Ballot = from.Ballot
+			to.Acknowledged = from.Acknowledged
 			continue
 		}
 		for k := range to.Votes {

@@ -141,10 +141,10 @@ var trueConflictCases = []Case{
 	{Flaw: "a node gives up its history without an operator", Run: func(flawed bool) *Violation { return CheckSetAside(2, !flawed) }},
 	{Flaw: "a node stops although no disk was rolled back", Run: func(flawed bool) *Violation {
 		g := &ChosenLog{Slots: []Slot{{Votes: []Vote{{Stale: !flawed}}}}}
-		return (&Ledger{log: g, Obsolete: true, Conflict: true}).CheckStop(true)
+		return (&Ledger{log: g, Obsolete: true, Conflict: true}).CheckStop(true, false)
 	}},
 	{Flaw: "a node is fenced although nobody has recovered its cluster", Run: func(flawed bool) *Violation {
-		return (&Ledger{Obsolete: true}).CheckStop(!flawed)
+		return (&Ledger{Obsolete: true}).CheckStop(!flawed, false)
 	}},
 	{Flaw: "an old member gives up an update that the recovery did not keep", Run: func(flawed bool) *Violation {
 		old, _, ledgers := forked()

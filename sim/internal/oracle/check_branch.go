@@ -88,17 +88,21 @@ func CheckStranded(seat core.Seat, removals bool) *Violation {
 	return nil
 }
 
-// CheckStop implements the true-conflict check for a node whose log records that it has stopped. A conflict
-// requires that a majority was rolled back, and any other stop requires that the cluster was recovered.
-func (l *Ledger) CheckStop(recovered bool) *Violation {
+// CheckStop implements the true-conflict check for a node whose log records that it has stopped. recovered is true if
+// an operator has recovered its cluster, and rivals is true if an operator has recovered one cluster twice.
+//
+// A conflict requires such rivals or the rollback of a majority. So does a node that yields, unless its own cluster
+// stems from a recovery. Any other stop requires that the cluster was recovered.
+func (l *Ledger) CheckStop(recovered, rivals bool) *Violation {
 	switch {
-	case l.Conflict && !l.log.HasStaleVotes():
-		return Violated("true-conflict", "n%d stopped because of a conflict, but no majority was rolled back", l.seat)
-	case l.Obsolete && !l.Conflict && !recovered:
+	case l.Conflict || l.Yielded && len(l.log.recoveries) == 0:
+		if !l.log.HasStaleVotes() && !rivals {
+			return Violated("true-conflict", "n%d stopped because of a conflict, but no majority was rolled back", l.seat)
+		}
+	case l.Obsolete && !l.Yielded && !recovered:
 		return Violated("true-conflict", "n%d stopped because its cluster was replaced, but nobody has recovered it", l.seat)
-	default:
-		return nil
 	}
+	return nil
 }
 
 // CheckSetAside implements the true-conflict check for a node that sets its files aside. replaced is true if the

@@ -37,6 +37,7 @@ func sameVoter(a, b core.Member) bool {
 	a.Address = b.Address
 	a.Former = b.Former
 	a.Joined = b.Joined
+	a.Founder = b.Founder
 	return a == b
 }
 

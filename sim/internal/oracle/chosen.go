@@ -58,6 +58,8 @@ type Slot struct {
 	// Fenced is true if the chosen value is a forwarded batch that must be skipped. It is valid once
 	// the instance is in the chosen prefix.
 	Fenced bool
+	// Acknowledged is true if a client was told that an update in the chosen value has succeeded.
+	Acknowledged bool
 }
 
 // candidate is a value that is durable on at least one disk.

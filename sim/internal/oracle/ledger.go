@@ -30,8 +30,9 @@ type Ledger struct {
 	Damaged     bool  // whether the disk is corrupt and has not been repaired yet
 	EverDamaged bool  // whether the disk was ever corrupt, or was rolled back while the other disks were not
 	RolledBack  bool  // whether the disk was replaced by an older image
-	Obsolete    bool  // whether the log records that its cluster was replaced, or has two branches
-	Conflict    bool  // whether it records the latter
+	Obsolete    bool  // whether the log records that the node has stopped, for a recovery or for one of the next two reasons
+	Conflict    bool  // whether it records that all nodes of two branches must stop
+	Yielded     bool  // whether it records that another branch continues instead of its own
 	granted     grant // lease grant with the highest ballot that the node has sent
 	// relearned holds the chosen entries that the log received after it was corrupted. They may
 	// have any ballot, because a node with a corrupt log does not vote.
@@ -175,9 +176,10 @@ func (l *Ledger) addRecord(r *core.Record, before, after core.Ballot, g *ChosenL
 			return Violated("exact-recovery", "n%d logged a record of unknown kind %d", l.seat, r.Kind)
 		}
 		voided, voids := voidedID(r)
-		l.Obsolete = l.Obsolete || voided >= replacedID
-		l.Conflict = l.Conflict || voided > replacedID
-		expected := voids && l.RolledBack || voided >= replacedID
+		l.Obsolete = l.Obsolete || voided >= yieldedID
+		l.Conflict = l.Conflict || voided == conflictID
+		l.Yielded = l.Yielded || voided == yieldedID
+		expected := voids && l.RolledBack || voided >= yieldedID
 		if !expected && !g.Exceptions.Waive(exception.LostRecords, l.EverDamaged) {
 			return Violated("exact-recovery", "n%d marked its log as corrupt, but no corruption was injected", l.seat)
 		}

@@ -131,9 +131,11 @@ func HeaderFirst(written []Batch) []Batch {
 	return written
 }
 
-// replacedID is the member ID that a node voids when it learns that its cluster was replaced. The next ID marks
-// a conflict.
-const replacedID = 1<<32 - 2
+// A node records that it has stopped by voiding one of the four highest member IDs.
+const (
+	yieldedID  = 1<<32 - 4 // its history has given way to another one
+	conflictID = 1<<32 - 1 // two histories exist. The IDs in between mean that its cluster was recovered.
+)
 
 // voidedID returns the member ID that r voids, if r is the stored form of a core.RecordForgotten.
 func voidedID(r *core.Record) (id uint64, ok bool) {

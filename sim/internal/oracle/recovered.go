@@ -52,6 +52,7 @@ func (g *ChosenLog) Recovered(values []core.Value, r RecoveryPoint) *ChosenLog {
 		f.Note(i, DigestOf(v), v)
 		f.Slots[i].Chosen = true
 		f.Slots[i].Digest = DigestOf(v)
+		f.Slots[i].Acknowledged = g.Slots[i].Acknowledged && g.Slots[i].Digest == DigestOf(v)
 	}
 	f.advance() // the undecided entries need not form a valid sequence of membership changes
 	return f

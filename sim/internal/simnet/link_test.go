@@ -63,15 +63,15 @@ func TestLossByKindSparesTheOthers(t *testing.T) {
 }
 
 func TestAFullQueueDropsNewMessages(t *testing.T) {
-	w := newWires(choice.Schedule(nil), func(o *config.Options) { o.Bandwidth, o.Queue = 1_000, 250 })
+	w := newWires(choice.Schedule(nil), func(o *config.Options) { o.Bandwidth, o.Queue = 1_000, 300 })
 	for k := 1; k <= 10; k++ {
-		w.send(k) // about 110 bytes each: 110 ms
+		w.send(k) // about 130 bytes each: 130 ms
 	}
-	w.until(250 * 1_000_000)
+	w.until(300 * 1_000_000)
 	require.Equal(t, []int{1, 2}, w.received(), "two have left")
 	w.send(11)
 	w.until(900 * 1_000_000)
-	require.Equal(t, []int{3, 11}, w.received(), "with more than 250 bytes waiting, nothing was taken in")
+	require.Equal(t, []int{3, 11}, w.received(), "with more than 300 bytes waiting, nothing was taken in")
 	require.EqualValues(t, 7, w.counts[config.FaultQueue])
 }
 
