@@ -120,6 +120,7 @@ type message struct {
 func (e *Explorer) internMessage(env core.Envelope) uint32 {
 	env.Version = core.Version
 	env.Branch = core.Branch{} // branches cannot conflict, because no disk is rolled back
+	env.QuietFrom = 0
 	e.scratch = core.AppendEnvelope(e.scratch[:0], &env)
 	key := string(e.scratch)
 	if k, ok := e.messageOf[key]; ok {
