@@ -30,6 +30,7 @@ type node struct {
 	maintenance maintenanceState
 	reads       readState
 	branch      branchState
+	service     serviceState
 	start       startState
 	size        sizeState
 

@@ -43,6 +43,7 @@
 //	discard.go                      the deletion of a store for lack of space
 //	disaster.go                     a majority that is rolled back or lost
 //	branches.go                     the votes of nodes on conflicting branches
+//	yield.go                        the nodes that stop when two branches meet
 //	hostile.go                      forged messages from removed members
 //	joining.go                      wrong machines, and nodes that exit as removed
 //	requests.go                     the effects of membership requests

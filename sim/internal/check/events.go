@@ -117,6 +117,7 @@ func (c *Checker) Exiting(of *cluster.Node) {
 	n.maintenance = maintenanceState{}
 	n.reads = readState{}
 	n.branch = branchState{}
+	n.service = serviceState{}
 	n.start = startState{}
 	n.size = sizeState{}
 	n.retention.fetchedAt = 0
@@ -147,6 +148,7 @@ func (c *Checker) BeforeInput(of *cluster.Node, in *cluster.Input) {
 			n.recordFetch(m)
 		}
 		n.noteBranchOf(&in.Env)
+		n.noteService()
 		n.beforeMessage(n.ClockFn(), &in.Env)
 	case cluster.InUpdate:
 		if in.Req.AnyNode {
@@ -165,6 +167,7 @@ func (c *Checker) AfterInput(n *cluster.Node, in *cluster.Input) {
 	switch in.Kind {
 	case cluster.InMessage:
 		c.node(n).checkStoppedByProof()
+		c.w.Report(c.node(n).checkStoppedBy(&in.Env))
 		c.node(n).afterMessage(n.ClockFn(), &in.Env)
 	case cluster.InFinish:
 		// A read may have found entries missing from the log, which makes the node wait for a snapshot.

@@ -21,6 +21,7 @@ func (c *Checker) checkLeases(t *cluster.Truth) {
 					c.w.Fail("stays-fenced", "n%d would serve consistent reads after it has learned that its cluster was replaced",
 						n.Seat)
 				}
+				c.w.Report(t.Log.CheckNotForming(n.Seat))
 				c.w.Report(oracle.CheckEligible(n.Self(), c.w.Opts.Eligible(t.Members.Electors(n.Seat).Seats)))
 				c.w.Report(t.Members.CheckServing(n.Seat, t.Commits.Of(n.Seat)))
 				if !n.Replica.Reads().Behind() {

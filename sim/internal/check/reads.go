@@ -102,6 +102,9 @@ func (n *node) checkFresh(r *cluster.Request, at core.Instance) {
 func (n *node) checkAcknowledged(r *cluster.Request) {
 	n.checkResponse(r.Instance)
 	n.Truth.Log.NoteAcknowledged(r.Instance)
+	if !n.Truth.MayServeAlone && n.Truth.Log.Genesis.Start > 0 {
+		n.W.Report(n.Truth.Log.CheckIntendedMajority(n.Seat, r.Instance))
+	}
 	if !r.AnyNode {
 		n.W.Report(oracle.CheckChosenInOwnBallot(n.Truth.Log, n.Seat, n.Ledger.MemberAt(r.Instance), r.Instance))
 	}

@@ -48,6 +48,14 @@ func (t *Truth) SameCluster(other *Truth) bool {
 	return t == other || t.Log.Genesis.Cluster == other.Log.Genesis.Cluster
 }
 
+// firstCluster returns the oldest ancestor of the cluster of t, or that cluster itself if it has none.
+func (t *Truth) firstCluster() core.Incarnation {
+	if g := t.Log.Genesis; len(g.Ancestors) > 0 {
+		return g.Ancestors[0].Cluster
+	}
+	return t.Log.Genesis.Cluster
+}
+
 func (w *World) ledgers() []*oracle.Ledger {
 	all := make([]*oracle.Ledger, len(w.Nodes))
 	for i, n := range w.Nodes {
@@ -81,6 +89,7 @@ func (w *World) fork(old *Truth) {
 	t := &Truth{Steps: old.Steps, HandOvers: old.HandOvers, Members: old.Members, StepDowns: old.StepDowns,
 		Preferred: old.Preferred, Leases: oracle.Leases{Holder: core.NoSeat}, Cache: old.Cache,
 		Serving: oracle.Serving{Acknowledged: min(old.Serving.Acknowledged, shared), Published: min(old.Serving.Published, shared)}}
+	t.MayServeAlone = old.MayServeAlone
 	t.setChosenLog(old.Log.Fork(w.ledgers(), w.votersChanged(t)), &w.Opts)
 	t.Sends = old.Sends.Fork(t.Log)
 	t.LogTimes = old.LogTimes.Fork()

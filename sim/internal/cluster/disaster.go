@@ -68,6 +68,9 @@ const (
 	PartReplaced
 	PartReturn
 	PartWait
+	PartConvert
+	PartFounder
+	PartFounderAt
 )
 
 // The ways in which the nodes that a rollback has not touched can be absent afterwards.
@@ -78,7 +81,7 @@ const (
 )
 
 // disasterParts describes the choices for each DisasterPart. A part without words is a node, a position of
-// a disk operation or, if timed is set, a duration. The words appear in saved schedules and must not change.
+// a disk operation, a number of steps or, if timed is set, a duration. The words appear in saved schedules and must not change.
 var disasterParts = [...]struct {
 	ppm   int
 	words []string
@@ -98,7 +101,10 @@ var disasterParts = [...]struct {
 	PartReplaced: {ppm: 500_000, words: []string{"later", "immediately"}},
 	PartReturn: {ppm: 600_000, words: []string{
 		"never gets its old disks back", "returns with its old disks", "keeps running behind a network partition"}},
-	PartWait: {ppm: 500_000, words: []string{"serves alone", "waits for a majority of the former voters"}},
+	PartWait:      {ppm: 500_000, words: []string{"serves alone", "waits for a majority of the former voters"}},
+	PartConvert:   {ppm: 300_000, words: []string{"replaces the old one", "is independent of the old one, as after a conversion"}},
+	PartFounder:   {ppm: 600_000, words: []string{"is left alone", "is lost for a while", "is told to serve alone"}},
+	PartFounderAt: {ppm: 900_000},
 }
 
 // maxRecoveryOps is about the number of disk operations of a recovery.
@@ -114,6 +120,8 @@ func (d *Disaster) outcomes(part DisasterPart) int {
 		return d.w.Opts.Nodes - 1
 	case part == PartCrash:
 		return maxRecoveryOps
+	case part == PartFounderAt:
+		return maxFormingSteps
 	case disasterParts[part].timed:
 		return len(d.w.Durations.Fault) - 1
 	default:
@@ -398,11 +406,11 @@ func (w *World) hasNodes(t *Truth) bool {
 	return slices.ContainsFunc(w.Nodes, func(n *Node) bool { return n.Truth == t })
 }
 
-// observe chooses the branch to which the cluster must converge, and ends the disaster once it has.
+// Observe chooses the branch to which the cluster must converge, and ends the disaster once it has.
 // The newest branch may have lost its majority, if a voter has learned the older one meanwhile. If it has
 // lost all of its nodes, the operator can only recover from another branch. The operator gives a recovery up
 // if the recovered cluster has yielded before it had any update.
-func (d *Disaster) observe() {
+func (d *Disaster) Observe() {
 	w := d.w
 	if d.phase != disasterAftermath {
 		return
@@ -480,6 +488,7 @@ func (d *Disaster) overrideWait() {
 // ServeAlone ends the wait of a recovered node for the former voters.
 func (w *World) ServeAlone(n *Node) {
 	n.Truth.MustAwaitVoters = false
+	n.Truth.MayServeAlone = true
 	w.SendAdmin(n, (*replica.Replica).ServeAlone, func(*Request) {})
 }
 
@@ -487,7 +496,7 @@ func (w *World) ServeAlone(n *Node) {
 // of voters left, the operator recovers the cluster. The operator also attends to obsolete nodes.
 func (d *Disaster) Assist() {
 	w := d.w
-	d.observe()
+	d.Observe()
 	if !d.struck {
 		return
 	}

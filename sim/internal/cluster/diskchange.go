@@ -127,10 +127,10 @@ func (n *Node) applyConfigFile(c *core.Config) {
 		return // etcd has no flag for the cluster's identity
 	}
 	// All of the initial voters may have empty disks by now, so pin the cluster's identity to
-	// prevent a second bootstrap. The file is not edited after a recovery.
+	// prevent a second bootstrap. The file is not edited after a recovery, unless that has created a clone.
 	w := n.W
 	if w.Truth.Log.Newest().Seats != w.Opts.Voters() || w.Disaster.struck || w.Disaster.Active() || w.Budget.Exceeded {
-		c.ClusterIncarnation = w.Truths[0].Log.Genesis.Cluster.String()
+		c.ClusterIncarnation = w.Truth.firstCluster().String()
 	}
 }
 

@@ -58,7 +58,7 @@
 //	calls.go, refusal.go           membership requests through etcd's API, and provoking their refusal
 //	machines.go, stranger.go       members that move, removed disks that return, and processes outside the cluster
 //	disaster.go, branches.go       a rolled-back or lost majority, and the branches that result
-//	recover.go                     recovery from a lost majority
+//	recover.go, founder.go         recovery from a lost majority, and the loss of the survivor before it serves
 //	quietperiod.go                 temporary stops of all faults
 //	healing.go                     the final phase, in which faults stop and the cluster must recover
 //	exclusion.go, lostsite.go      network faults and lost datacentres that persist in that phase

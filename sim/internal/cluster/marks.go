@@ -85,6 +85,7 @@ const (
 	MarkRecoveryCut
 	MarkObsolete
 	MarkYielded
+	MarkFounderLost
 	MarkBackupVerified
 	MarkArchiveExpired
 	MarkNewArchiveTimeline
@@ -205,6 +206,7 @@ var markTable = [markEnd]markInfo{
 	MarkRecoveryCut:        {"recovery-cut", "a power loss interrupted a recovery", 0},
 	MarkObsolete:           {"obsolete", "a member of a replaced cluster was fenced", 0},
 	MarkYielded:            {"yielded", "a node stopped alone, because its history had no updates of its own", 0},
+	MarkFounderLost:        {"founder-lost", "the founder of a recovered cluster was lost before that cluster served", 0},
 	MarkBackupVerified:     {"backup-verified", "a master wrote a full backup and verified it", 0},
 	MarkArchiveExpired:     {"archive-expired", "the retention deleted an object from the archive", 0},
 	MarkNewArchiveTimeline: {"archive-history", "a master started another history in the archive", 0},

@@ -53,7 +53,7 @@ func (m *Nemesis) slot(n uint32) {
 	w.pollHosts()
 	m.drawAdminOp(n)
 	m.drawDivergence(n)
-	w.Disaster.observe()
+	w.Disaster.Observe()
 	w.Destination.slot(n)
 	if w.Healed {
 		return

@@ -101,6 +101,9 @@ func (d *Disaster) lose(most core.SeatSet, survivor *Node) {
 // cluster can do without that machine's new disk.
 func (w *World) returnWhenSpare(old Image) {
 	n := old.node
+	if old.truth.firstCluster() != w.Truth.firstCluster() {
+		return // the node would refuse to start, because its configuration file names a clone
+	}
 	if w.Disaster.phase != noDisaster || !w.Disaster.intact() || old.truth.SameCluster(w.Truth) || !w.Budget.MayLoseDisk(n) {
 		w.Later(int64(w.Opts.Lease)/2, func() { w.returnWhenSpare(old) })
 		return
@@ -140,7 +143,10 @@ func (d *Disaster) recoverWhenRunning(survivor *Node, lost []Image) {
 		copies = copies[:min(1, len(copies))]
 	}
 	w.Recover(survivor, Recovery{From: copies, SkipFromEnd: d.choose(PartSkip), CrashAt: d.choose(PartCrash),
-		Alone: d.choose(PartWait) == 0})
+		Alone: d.choose(PartWait) == 0, Clone: d.mayConvert() && d.choose(PartConvert) != 0})
+	if w.Truth.Log.Forming() {
+		d.disturbFounder(survivor)
+	}
 }
 
 // Recovery holds the options of World.Recover.
@@ -153,6 +159,9 @@ type Recovery struct {
 	// interrupts the first attempt. It is 0 for no interruption.
 	CrashAt int
 	Alone   bool // the survivor does not wait for the former voters
+	// Clone makes the new cluster independent of the old one, and empties all other nodes. That is the state after
+	// a conversion from etcd, or after a restore on one node.
+	Clone bool
 }
 
 // Recover stops a running node, recovers a new cluster from its files, and starts it again. The new
@@ -172,6 +181,10 @@ func (w *World) Recover(n *Node, r Recovery) {
 	}
 	opts := n.recoveryOptions(sources)
 	opts.Alone = r.Alone
+	opts.Clone = r.Clone
+	if r.Clone {
+		opts.Voters = w.configuredVoters()
+	}
 	plan, err := recovery.Examine(opts)
 	if errors.Is(err, recovery.ErrConflict) && old.Log.HasStaleVotes() && len(sources) > 1 {
 		r.From = nil // two logs hold different values in a ballot that was used twice
@@ -189,6 +202,11 @@ func (w *World) Recover(n *Node, r Recovery) {
 	w.TraceCluster(trace.Fault, int(n.Seat), "operator recovers n%d from %d disks through instance %d, skipping %v",
 		n.Seat, len(sources), len(values), opts.Skip)
 	n.SetDisk(own.disk, oracle.NewLedger(n.Seat))
+	if r.Clone {
+		for _, other := range w.Except(n) {
+			w.emptyDirectories(other)
+		}
+	}
 	if err == nil {
 		err = n.runRecovery(opts, r.CrashAt)
 	}
@@ -200,6 +218,7 @@ func (w *World) Recover(n *Node, r Recovery) {
 		return
 	}
 	w.Truth.MustAwaitVoters = !r.Alone
+	w.Truth.MayServeAlone = r.Alone
 	w.Coverage.Hit(MarkRecovered)
 	w.release(n.Self())
 }
@@ -324,9 +343,7 @@ func readRecoveryPoint(header *oracle.Batch, view *kvstore.View) (r oracle.Recov
 // branch. It prefers a node that no other knows to be removed, because the others would not believe that node's
 // recovery, and then one that has not yielded.
 func (w *World) recoverFromBest() {
-	candidates := slices.DeleteFunc(w.NodesIn(w.Opts.Eligible(w.Seats())), func(n *Node) bool {
-		return !n.Truth.SameCluster(w.Truth) || !n.IsRunning() || !n.DiskHealthy()
-	})
+	candidates := slices.DeleteFunc(w.survivors(), func(n *Node) bool { return !n.Truth.SameCluster(w.Truth) })
 	if len(candidates) == 0 {
 		// A process that has survived a disk fault counts as unhealthy until it is restarted.
 		for _, n := range w.Nodes {
@@ -345,6 +362,11 @@ func (w *World) recoverFromBest() {
 		w.Recover(slices.MaxFunc(candidates, func(a, b *Node) int { return cmp.Compare(a.Position(), b.Position()) }),
 			Recovery{})
 	}
+}
+
+// survivors returns the nodes on which an operator can run a recovery.
+func (w *World) survivors() []*Node {
+	return slices.DeleteFunc(w.NodesIn(w.Opts.Eligible(w.Seats())), func(n *Node) bool { return !n.IsRunning() || !n.DiskHealthy() })
 }
 
 // knownAsRemoved reports whether a running node holds a membership from which n was removed.

@@ -135,6 +135,8 @@ type Truth struct {
 
 	// MustAwaitVoters is true from a recovery until its first election, unless the operator has waived the wait.
 	MustAwaitVoters bool
+	// MayServeAlone is true once the operator has waived the wait of this recovered cluster.
+	MayServeAlone bool
 
 	Submissions oracle.Submissions
 	Orders      oracle.ConnectionOrder

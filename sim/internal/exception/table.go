@@ -227,4 +227,11 @@ var (
 		Period: "One message whose barriers and checksum do not prove the conflict.",
 		Reason: "The peer cannot be told from one that is merely ahead. The node still must not commit its values.",
 	})
+	AbsentDatacentre = define(Exception{
+		Name:   "absent-datacentre",
+		Checks: []string{"intended-majority"},
+		Rule:   "A majority of the intended voters of a recovered cluster has each acknowledged update.",
+		Period: "Under the locality rule, while an intended voter has not returned and its datacentre has no voter.",
+		Reason: "Every update would wait for that datacentre if the absent voter counted towards the size of the cluster.",
+	})
 )

@@ -13,6 +13,8 @@ var cases = map[string][]Case{ // the cases are independent
 	"agreement":            slices.Concat(agreementCases, forkCases),
 	"one-history":          oneBranchCases,
 	"true-conflict":        trueConflictCases,
+	"intended-majority":    intendedMajorityCases,
+	"only-quiet-yields":    yieldCases,
 	"stays-fenced":         staysFencedCases,
 	"recovery-keeps":       recoveryKeepsCases,
 	"promises-only-grow":   promiseCases,

@@ -34,6 +34,7 @@
 //	check_members.go, check_removed.go        consistent memberships, and removed nodes
 //	check_locality.go                         datacentre-aware quorums
 //	check_branch.go, check_recovery.go        conflicting branches, and recovered clusters
+//	check_founding.go, check_yield.go         the voters of a recovered cluster, and branches without updates
 //	check_logtime.go                          the time in the log
 //	check_spec.go                             the refinement of the proved specification
 //

@@ -46,8 +46,10 @@ func (s *MembershipStep) Removes(name string) bool {
 }
 
 // Removals returns the number of members that the chosen entries have removed.
-func (g *ChosenLog) Removals() (count int) {
-	for _, s := range g.MembershipSteps(0) {
+func (g *ChosenLog) Removals() int { return g.removalsAfter(0) }
+
+func (g *ChosenLog) removalsAfter(i core.Instance) (count int) {
+	for _, s := range g.MembershipSteps(i) {
 		for _, m := range slices.Concat(s.Old.Voters, s.Old.Learners) {
 			if s.Removes(m.Name) {
 				count++

@@ -16,7 +16,7 @@ import (
 func (g *ChosenLog) fold(i core.Instance, v core.Value) (found *Violation) {
 	tag, tagged := barrierTag(v)
 	if k := v.Kind(); !tagged && k != core.KindLocality && k != core.KindVersion && k != core.KindMembers && k != core.KindArchive {
-		return nil
+		return g.checkNoUpdateWhileForming(i, v)
 	}
 	s := g.InForce(i)
 	s.Instance = i
@@ -36,7 +36,7 @@ func (g *ChosenLog) fold(i core.Instance, v core.Value) (found *Violation) {
 	}
 	// A membership entry is ignored if it was derived from an outdated membership.
 	if base, m, err := v.Members(); err == nil && base == s.Members.Instance {
-		found = g.applyMembership(i, &m)
+		found = Earlier(g.applyMembership(i, &m), g.checkWaitNeverReturns(i, &m))
 		g.noteRemovals(i, &s.Members, &m)
 		s.Members = m
 	}

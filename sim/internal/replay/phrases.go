@@ -368,4 +368,10 @@ var phrases = []phrase{
 		text: "a power loss interrupts the recovery from " + theDisaster + " before disk operation number {C}"},
 	{kind: choice.DecideDisasterPart, fixed: choice.Identity{A: uint8(cluster.PartWait)},
 		text: "after the recovery from " + theDisaster + ", the survivor {C}", choice: cluster.DisasterWords},
+	{kind: choice.DecideDisasterPart, fixed: choice.Identity{A: uint8(cluster.PartConvert)},
+		text: "the cluster that is recovered from " + theDisaster + " {C}", choice: cluster.DisasterWords},
+	{kind: choice.DecideDisasterPart, fixed: choice.Identity{A: uint8(cluster.PartFounder)},
+		text: "while it waits for its voters, the survivor of " + theDisaster + " {C}", choice: cluster.DisasterWords},
+	{kind: choice.DecideDisasterPart, fixed: choice.Identity{A: uint8(cluster.PartFounderAt)},
+		text: "the survivor of " + theDisaster + " first waits undisturbed for {C} eighths of a lease period"},
 }

@@ -23,6 +23,8 @@
 //	disks.go      a voter that loses its disk
 //	repair.go     a majority whose logs lose entries
 //	disasters.go  a majority that is rolled back or lost
+//	founding.go   a recovered cluster that waits for its voters
+//	yield.go      histories without updates, which stop only themselves
 //	members.go    membership changes
 //	sites.go      quorums that must include every datacentre
 //	clocks.go     the time in the log

@@ -34,7 +34,7 @@ type Scenario struct {
 
 // Scenarios returns all scenarios.
 func Scenarios() []Scenario {
-	return slices.Concat(fileScenarios(), protocolScenarios(), clockScenarios(), forgeryScenarios(), roleScenarios(), siteScenarios(), storeScenarios(), spaceScenarios(), diskScenarios(), repairScenarios(), memberScenarios(), functionScenarios(), watchScenarios(), forwardScenarios(), disasterScenarios())
+	return slices.Concat(fileScenarios(), protocolScenarios(), clockScenarios(), forgeryScenarios(), roleScenarios(), siteScenarios(), storeScenarios(), spaceScenarios(), diskScenarios(), repairScenarios(), memberScenarios(), functionScenarios(), watchScenarios(), forwardScenarios(), disasterScenarios(), foundingScenarios(), yieldScenarios())
 }
 
 // protocolScenarios returns the scenarios for elections, leases, catch-up and first boot.

@@ -1,0 +1,86 @@
+package check
+
+import (
+	"slices"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
+)
+
+// This file supplies the only-quiet-yields check with the branches of the nodes that meet.
+
+// serviceState describes a process just before it handles a message. It is zero while the run has one branch.
+type serviceState struct {
+	active  bool // the process has not stopped
+	serving bool // it holds the master lease
+}
+
+func (n *node) noteService() {
+	if len(n.W.Truths) > 1 {
+		n.service.active = !n.Status().Ancestry.Obsolete
+		n.service.serving = n.Replica.Reads().Leased(n.ClockFn)
+	}
+}
+
+// checkStoppedBy checks the reason of a process that has stopped while it handled env. A notice is checked when it
+// is sent.
+func (n *node) checkStoppedBy(env *core.Envelope) *oracle.Violation {
+	other := n.W.BranchOfSender(env)
+	if !n.service.active || other == nil || n.Ledger.Genesis == nil {
+		return nil
+	}
+	switch ancestry := n.Status().Ancestry; {
+	case ancestry.Yielded:
+		return oracle.CheckYield(n.Seat, n.acknowledgedOnlyHere(other))
+	case !ancestry.Obsolete || !n.service.serving || env.Msg.Kind() == core.KindObsolete:
+		return nil
+	case other.SameCluster(n.Truth):
+		return oracle.CheckServingStopped(env, n.showsNoUpdates(env, other) && n.acknowledgedOnlyHere(other) != 0)
+	default:
+		return oracle.CheckServingStopped(env, other.Log.Genesis.Ancestor(n.Ledger.Genesis.Cluster) != nil && !n.mayBeReplaced())
+	}
+}
+
+// acknowledgedOnlyHere returns the instance of an acknowledged update that the node holds and other lacks, or 0.
+//
+// Of two clusters that were recovered from the same one, the operator has given up what only one recovery has kept.
+func (n *node) acknowledgedOnlyHere(other *cluster.Truth) core.Instance {
+	after := core.Instance(0)
+	if own := n.Ledger.Genesis; !other.SameCluster(n.Truth) && own.Ancestor(other.Log.Genesis.Cluster) == nil {
+		after = own.Start
+	}
+	return n.Ledger.AcknowledgedOnlyHere(other.Log, after, n.Position())
+}
+
+// showsNoUpdates reports whether env establishes that its sender holds no update beyond the part of its branch other
+// that this node shares. That takes a barrier where the branches part. A sender that refuses this node as
+// removed will never yield to it.
+func (n *node) showsNoUpdates(env *core.Envelope, other *cluster.Truth) bool {
+	first := other.SharedWith(n.Truth) + 1
+	if first <= 1 || first > env.Branch.Commit || env.Msg.Kind() == core.KindRemoval {
+		return false
+	}
+	return other.Log.Value(first).Kind() == core.KindBarrier && env.QuietFrom != 0 && env.QuietFrom <= first
+}
+
+// mayBeReplaced reports whether a cluster that was recovered from this node's may have updates that this one lacks. That is
+// certainly false as long as it has not served, unless a rollback or a further recovery lies between the two.
+func (n *node) mayBeReplaced() bool {
+	return slices.ContainsFunc(n.W.SuccessorsOf(n.Truth), func(t *cluster.Truth) bool {
+		hasServed := !t.Log.Forming() && t.Log.Prefix > t.Log.Genesis.Start
+		return hasServed || n.Truth.Log.HasStaleVotes() || len(n.W.SuccessorsOf(t)) > 0
+	})
+}
+
+// checkSentWhenStopped checks a message at the moment it is sent.
+func (n *node) checkSentWhenStopped(env *core.Envelope) *oracle.Violation {
+	notice, isNotice := env.Msg.(*core.Obsolete)
+	if len(n.W.Truths) == 1 || !isNotice && !n.Replaced() {
+		return nil
+	}
+	recipient := n.W.Nodes[env.To].Ledger
+	toOwnCluster := recipient.Incarnation == env.ToInc && recipient.Genesis != nil && recipient.Genesis.Cluster == env.Cluster
+	spreads := isNotice && !notice.ReportsConflict() && toOwnCluster
+	return oracle.CheckSentWhenStopped(env, n.Status().Ancestry.Yielded, spreads, spreads && !n.mayBeReplaced())
+}
