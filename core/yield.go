@@ -137,12 +137,15 @@ func (n *Node) meetSibling(env *Envelope, m *Identity) {
 //
 // A successor without updates does not fence a node that has a master, because the recovery was then a mistake.
 // Entries that the recovery has kept count as updates if a serving master lacks them, as it does after a rollback.
+//
+// The master of a forming cluster does not count, because it serves nobody and so cannot outlive the successor. A founder
+// that returns after it was given up would otherwise keep waiting for the voters that wait for it.
 func (n *Node) meetSuccessor(env *Envelope, g *Genesis) {
 	serves := n.now < n.LeaseEnd()
 	switch {
 	case env.mayHoldUpdateFrom(g.Start + 1), serves && !g.keptOnly(n.Cluster(), n.Branch()):
 		n.becomeObsolete(replacedID)
-	case n.Master() == NoSeat:
+	case n.Master() == NoSeat, n.Forming():
 		n.becomeObsolete(fencedID)
 	default:
 		n.outlive(env, g.Cluster)

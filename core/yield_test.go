@@ -201,3 +201,14 @@ func TestYield_UpdatesThatARecoveryHasKeptFenceAMajorityThatHasLostThem(t *testi
 		require.True(t, c.hosts[0].node.Obsolete() && c.hosts[1].node.Obsolete())
 	}
 }
+
+func TestYield_ARecoveryFencesTheMasterOfAFormingCluster(t *testing.T) {
+	c := forming(t, "a b c")
+	c.run(testLease)
+	founder := c.hosts[0]
+	require.Equal(t, RoleMaster, founder.node.Role())
+	c.recoverOn(c.hosts[1], Recovery{})
+	c.run(3 * testLease)
+	require.True(t, founder.node.Obsolete())
+	require.Empty(t, c.yielded())
+}
