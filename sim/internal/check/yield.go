@@ -33,12 +33,14 @@ func (n *node) checkStoppedBy(env *core.Envelope) *oracle.Violation {
 	switch ancestry := n.Status().Ancestry; {
 	case ancestry.Yielded:
 		return oracle.CheckYield(n.Seat, n.acknowledgedOnlyHere(other))
-	case !ancestry.Obsolete || !n.service.serving || env.Msg.Kind() == core.KindObsolete:
+	case !ancestry.Obsolete || env.Msg.Kind() == core.KindObsolete:
 		return nil
 	case other.SameCluster(n.Truth):
-		return oracle.CheckServingStopped(env, n.showsNoUpdates(env, other) && n.acknowledgedOnlyHere(other) != 0)
+		harmless := n.service.serving && n.showsNoUpdates(env, other) && n.acknowledgedOnlyHere(other) != 0
+		return oracle.Earlier(oracle.CheckServingStopped(env, harmless), oracle.CheckStopsOthers(env, n.knowsOfNoUpdates(env, other)))
 	default:
-		return oracle.CheckServingStopped(env, other.Log.Genesis.Ancestor(n.Ledger.Genesis.Cluster) != nil && !n.mayBeReplaced())
+		isSuccessor := other.Log.Genesis.Ancestor(n.Ledger.Genesis.Cluster) != nil
+		return oracle.CheckServingStopped(env, n.service.serving && isSuccessor && !n.mayBeReplaced())
 	}
 }
 
@@ -62,6 +64,23 @@ func (n *node) showsNoUpdates(env *core.Envelope, other *cluster.Truth) bool {
 		return false
 	}
 	return other.Log.Value(first).Kind() == core.KindBarrier && env.QuietFrom != 0 && env.QuietFrom <= first
+}
+
+// knowsOfNoUpdates is the converse of showsNoUpdates. The node's log must still hold all of its entries since the branches
+// parted.
+func (n *node) knowsOfNoUpdates(env *core.Envelope, other *cluster.Truth) bool {
+	s := n.Status()
+	first := other.SharedWith(n.Truth) + 1
+	inLog := s.Log.Base <= first && n.archiving.installedThrough < first && s.Last == s.Commit && !n.Damaged
+	if first <= 1 || first > min(s.Commit, env.Branch.Commit) || env.QuietFrom == 0 || !inLog {
+		return false
+	}
+	for i := first; i <= s.Commit; i++ {
+		if n.Truth.Log.Value(i).IsBatch() {
+			return false
+		}
+	}
+	return n.Truth.Log.Value(first).Kind() == core.KindBarrier
 }
 
 // mayBeReplaced reports whether a cluster that was recovered from this node's may have updates that this one lacks. That is

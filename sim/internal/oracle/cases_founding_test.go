@@ -77,6 +77,9 @@ var yieldCases = []Case{
 	{Flaw: "a history without updates stops a master", Run: func(flawed bool) *Violation {
 		return CheckServingStopped(From(0, &core.Probe{}), flawed)
 	}},
+	{Flaw: "a node without updates stops both histories", Run: func(flawed bool) *Violation {
+		return CheckStopsOthers(From(0, &core.Probe{}), flawed)
+	}},
 	{Flaw: "a node that has yielded sends a probe", Run: func(flawed bool) *Violation {
 		return CheckSentWhenStopped(From(0, &core.Probe{}), flawed, false, true)
 	}},

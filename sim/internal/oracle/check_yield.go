@@ -61,6 +61,15 @@ func CheckServingStopped(env *core.Envelope, harmless bool) *Violation {
 	return nil
 }
 
+// CheckStopsOthers checks a node that has just stopped for a conflict, and so will stop every node that it reaches. quiet
+// is true if the node can know that it has no update of its own.
+func CheckStopsOthers(env *core.Envelope, quiet bool) *Violation {
+	if quiet {
+		return Violated("only-quiet-yields", "n%d has no update of its own, but did not yield to %s from n%d", env.To, Describe(env.Msg), env.From)
+	}
+	return nil
+}
+
 // CheckSentWhenStopped checks a message of a stopped node. spreads is true if it is a notice of a recovery to
 // a member of the sender's own cluster, and harmless is true if no recovered cluster can have an update of its own.
 func CheckSentWhenStopped(env *core.Envelope, yielded, spreads, harmless bool) *Violation {

@@ -41,7 +41,7 @@ func convertWithoutCopies(s *stage.Stage, founder *cluster.Node) {
 func expectNoUpdate(s *stage.Stage, n *cluster.Node) {
 	r := s.Write(n, nil)
 	s.Wait(30)
-	if r.Outcome == cluster.Success {
+	if s.OK() && r.Outcome == cluster.Success {
 		s.Failf("%s has acknowledged an update", n.Name())
 	}
 }
