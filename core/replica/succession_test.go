@@ -156,6 +156,30 @@ func TestSuccession_AnObsoleteNodeAbandonsItsTransfers(t *testing.T) {
 	}
 }
 
+func TestSuccession_ANodeThatYieldsDropsItsPendingResponses(t *testing.T) {
+	b := newBench(t, 3)
+	b.elect()
+	b.pass(100 * time.Millisecond)
+	b.restart(0, 1, 2)
+	m := b.elect()
+	b.pass(100 * time.Millisecond)
+	k := (m + 1) % 3
+	r := b.nodes[k]
+	probe := core.Envelope{From: core.Seat(m), To: core.Seat(k), Cluster: r.node.Cluster(), FromInc: b.nodes[m].cfg.Core.Incarnation,
+		ToInc: r.cfg.Core.Incarnation, Version: core.Version, Branch: r.node.Branch(), Msg: &core.Probe{}}
+	r.Deliver(b.now, probe)
+	otherBarrier := []byte(probe.Branch.Lineage)
+	otherBarrier[len(otherBarrier)-1]++
+	probe.Branch.Lineage = core.Lineage(otherBarrier)
+	r.Deliver(b.now, probe)
+	require.True(t, r.node.Yielded())
+	b.drops = func(env core.Envelope) bool {
+		require.NotEqual(t, core.Seat(k), env.From, "%v", env.Msg.Kind())
+		return false
+	}
+	b.pass(time.Second)
+}
+
 func TestSuccession_AVoteThatWaitsForASyncIsNotSentByAnObsoleteNode(t *testing.T) {
 	b := newBench(t, 3)
 	m := b.elect()
