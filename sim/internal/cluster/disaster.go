@@ -31,6 +31,8 @@ type Disaster struct {
 	struck        bool // the run has had a disaster
 	// strandedAt is the time since which the operator has seen a stopped node beside a viable cluster, or 0.
 	strandedAt int64
+	// soleImage is the disk of the only voter of its branch, or nil if the run has not had such a voter.
+	soleImage *Image
 }
 
 // disasterPhase is the progress of a disaster. It advances in the order of the constants and then
@@ -71,6 +73,7 @@ const (
 	PartConvert
 	PartFounder
 	PartFounderAt
+	PartSoleImage
 )
 
 // The ways in which the nodes that a rollback has not touched can be absent afterwards.
@@ -105,6 +108,7 @@ var disasterParts = [...]struct {
 	PartConvert:   {ppm: 300_000, words: []string{"replaces the old one", "is independent of the old one, as after a conversion"}},
 	PartFounder:   {ppm: 600_000, words: []string{"is left alone", "is lost for a while", "is told to serve alone"}},
 	PartFounderAt: {ppm: 900_000},
+	PartSoleImage: {ppm: 800_000, words: []string{"takes new images", "uses the image of the only voter that the cluster once had"}},
 }
 
 // maxRecoveryOps is about the number of disk operations of a recovery.
@@ -158,6 +162,7 @@ func (d *Disaster) after(delay int64, run func()) {
 // draw may begin a disaster in the given time slot.
 func (d *Disaster) draw(slot uint32) {
 	w := d.w
+	d.keepSoleImage()
 	for _, class := range []config.Fault{config.FaultRollbackMost, config.FaultLoseMost} {
 		odds := choice.Odds{PPM: w.Opts.Rates[class], Outcomes: 1}
 		if d.phase != noDisaster || !d.intact() || w.Choose(choice.Identity{N: slot, M: uint32(class)}, choice.DecideDisaster, odds) == 0 {
@@ -173,6 +178,20 @@ func (d *Disaster) draw(slot uint32) {
 		}
 	}
 }
+
+// keepSoleImage takes an image of the only voter of a cluster that may grow and then be rolled back.
+func (d *Disaster) keepSoleImage() {
+	w := d.w
+	if w.Opts.Rates[config.FaultRollbackMost] == 0 || w.Voters().Len() != 1 || d.hasSoleImage() || d.phase != noDisaster || !d.intact() {
+		return
+	}
+	if n := w.NodesIn(w.Voters())[0]; n.IsRunning() && n.DiskHealthy() {
+		image := n.TakeImage()
+		d.soleImage = &image
+	}
+}
+
+func (d *Disaster) hasSoleImage() bool { return d.soleImage != nil && d.soleImage.truth == d.w.Truth }
 
 // intact reports whether a disaster may hit the cluster. It must have no other damage, because the
 // checks could not attribute a failure then.
@@ -212,13 +231,20 @@ func (w *World) NodesIn(set core.SeatSet) (nodes []*Node) {
 }
 
 // beginRollback takes images of the disks of a majority, and restores them later. It may first cut
-// off the other nodes, which are then behind the images instead of ahead of them.
+// off the other nodes, which are then behind the images instead of ahead of them. A cluster that has grown
+// from one voter may instead get the old image of that voter back.
 //
 // Under the locality rule, a majority of votes does not choose a value, so the oracle would see a
 // fork that never takes place.
 func (d *Disaster) beginRollback() {
 	w := d.w
 	if w.Opts.Rule == core.RuleLocality.String() {
+		return
+	}
+	if d.hasSoleImage() && w.Voters().Len() > 1 && d.choose(PartSoleImage) != 0 {
+		image := *d.soleImage
+		d.soleImage = nil
+		d.strikeWith(image.node.Self(), []Image{image})
 		return
 	}
 	d.phase = disasterLooms
@@ -243,20 +269,35 @@ func (d *Disaster) beginRollback() {
 		if cut != nil {
 			w.EndCut(cut)
 		}
-		if len(images) < most.Len() || !d.mayRestore(images) {
+		if len(images) < most.Len() {
 			d.phase = noDisaster
 			return
 		}
-		d.phase = disasterStrikes
-		for _, n := range w.NodesIn(most) {
-			n.keepDown("its disk is about to be rolled back")
-		}
-		d.restoreWhenIdle(most, images)
+		d.strikeWith(most, images)
 	})
 }
 
+// strikeWith stops the nodes in most, and then rolls them back to their images.
+func (d *Disaster) strikeWith(most core.SeatSet, images []Image) {
+	w := d.w
+	if !d.mayRestore(images) {
+		d.phase = noDisaster
+		return
+	}
+	d.phase = disasterStrikes
+	for _, n := range w.NodesIn(most) {
+		n.keepDown("its disk is about to be rolled back")
+	}
+	if !w.blocksEveryMajority(most) {
+		for _, n := range w.NodesIn(^most) {
+			n.keepDown("no master may outlive the rollback")
+		}
+	}
+	d.restoreWhenIdle(most, images)
+}
+
 // mayRestore reports whether restoring the images would roll back a cluster that is otherwise
-// intact, and would leave no majority untouched.
+// intact, and would leave no majority untouched. The cluster may have outgrown the image of its only voter.
 func (d *Disaster) mayRestore(images []Image) bool {
 	var most core.SeatSet
 	for _, image := range images {
@@ -265,8 +306,13 @@ func (d *Disaster) mayRestore(images []Image) bool {
 		}
 		most = most.With(image.node.Seat)
 	}
-	g := d.w.Truth.Log
-	return d.intact() && !g.Configuration(g.Prefix).Majority(^most) && !g.Newest().Majority(^most)
+	return d.intact() && (len(images) == 1 || d.w.blocksEveryMajority(most))
+}
+
+// blocksEveryMajority reports whether every majority of the current and of the next voters has a node in set.
+func (w *World) blocksEveryMajority(set core.SeatSet) bool {
+	g := w.Truth.Log
+	return !g.Configuration(g.Prefix).Majority(^set) && !g.Newest().Majority(^set)
 }
 
 // keepDown kills the node's process and lets no new one start until the disaster releases the node.
@@ -293,7 +339,7 @@ func (d *Disaster) restoreWhenIdle(most core.SeatSet, images []Image) {
 	switch {
 	case !d.mayRestore(images):
 		d.phase = noDisaster
-		w.release(most)
+		w.release(w.Seats())
 		return
 	case !w.NoBallotInUse():
 		d.after(int64(w.Opts.Lease)/4, func() { d.restoreWhenIdle(most, images) })
@@ -301,7 +347,7 @@ func (d *Disaster) restoreWhenIdle(most core.SeatSet, images []Image) {
 	}
 	w.TookEffect(d.cause)
 	w.RollBack(images...)
-	w.release(most)
+	w.release(w.Seats())
 	away := int64(w.Opts.Lease) + d.span(PartAway)
 	switch d.choose(PartOthers) {
 	case othersReachable:

@@ -41,4 +41,11 @@ func focusedDisasters(o *Options, s *choice.Stream) {
 	o.Weak = choice.Pick(s, 0, 200_000)
 	o.MVCCClients = choice.Pick(s, 0, 0, 0, 1)
 	o.Routing = choice.Pick(s, RoutingMaster, RoutingAnyNode)
+	if o.Nodes == 1 && o.Rates[FaultRollbackMost] > 0 && s.Below(3) != 0 {
+		// The cluster grows, so that its first node can return to an image in which it is the only voter.
+		o.AddSpares(2)
+		o.Faults = o.Faults.With(FaultAdd)
+		o.Fault = choice.Million
+		o.Rates[FaultRollbackMost] = 100_000
+	}
 }

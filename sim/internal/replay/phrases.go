@@ -368,6 +368,8 @@ var phrases = []phrase{
 		text: "a power loss interrupts the recovery from " + theDisaster + " before disk operation number {C}"},
 	{kind: choice.DecideDisasterPart, fixed: choice.Identity{A: uint8(cluster.PartWait)},
 		text: "after the recovery from " + theDisaster + ", the survivor {C}", choice: cluster.DisasterWords},
+	{kind: choice.DecideDisasterPart, fixed: choice.Identity{A: uint8(cluster.PartSoleImage)},
+		text: "for its rollback, " + theDisaster + " {C}", choice: cluster.DisasterWords},
 	{kind: choice.DecideDisasterPart, fixed: choice.Identity{A: uint8(cluster.PartConvert)},
 		text: "the cluster that is recovered from " + theDisaster + " {C}", choice: cluster.DisasterWords},
 	{kind: choice.DecideDisasterPart, fixed: choice.Identity{A: uint8(cluster.PartFounder)},
