@@ -123,6 +123,7 @@ func (d *decoder) trailer(e *Envelope) {
 // appendPlaceTrailer appends the fields that protocol version 9 has added after the trailer.
 func appendPlaceTrailer(dst []byte, e *Envelope) []byte {
 	dst = appendUint64(dst, e.HeldID)
+	dst = binary.LittleEndian.AppendUint32(append(dst, e.Window.Len), e.Window.Sum)
 	if !e.Msg.Kind().abridgesBranch() {
 		dst = appendUint64(dst, uint64(e.QuietFrom))
 	}
@@ -139,6 +140,10 @@ func appendPlaceTrailer(dst []byte, e *Envelope) []byte {
 		return appendBallot(dst, m.Ballot)
 	case *ReportReply:
 		return appendUint64(dst, uint64(m.Period))
+	case *Heartbeat:
+		return appendUint64(dst, uint64(m.Dispute))
+	case *HeartbeatReply:
+		return appendUint64(dst, uint64(m.Dispute))
 	default:
 		return dst
 	}
@@ -146,6 +151,7 @@ func appendPlaceTrailer(dst []byte, e *Envelope) []byte {
 
 func (d *decoder) placeTrailer(e *Envelope) {
 	e.HeldID = d.U64()
+	e.Window = Window{Len: d.U8(), Sum: d.U32()}
 	if e.Msg != nil && !e.Msg.Kind().abridgesBranch() {
 		e.QuietFrom = d.instance()
 	}
@@ -164,6 +170,10 @@ func (d *decoder) placeTrailer(e *Envelope) {
 		m.Ballot = d.ballot()
 	case *ReportReply:
 		m.Period = time.Duration(d.U64())
+	case *Heartbeat:
+		m.Dispute = SeatSet(d.U64())
+	case *HeartbeatReply:
+		m.Dispute = SeatSet(d.U64())
 	default:
 	}
 }

@@ -26,8 +26,8 @@ func samples() []Message {
 		&PreVote{b, 4}, &PreVoteGranted{b}, &Prepare{b, 4}, &Promise{B: b, From: 4, Commit: 3, Entries: entries,
 			Unknown: []Unknown{{9, b}}}, &Behind{b, 8}, &Nack{b, RefusedGrant, b, 3},
 		&Accept{B: b, First: 2, Commit: 3, From: 4, Values: []Value{{1}, {2, 3}}}, &Accepted{b, 5, 4}, &Chosen{b, 4},
-		&Heartbeat{b, 3, time.Second, 2, 3, 5, []DigestReport{{Digest{3, DigestChain, [16]byte{1}}, 5}}},
-		&HeartbeatReply{b, 3, true, b, 5, 4, true, false, true, []Digest{{3, DigestContent, [16]byte{2}}}, false}, &Fetch{3, 9},
+		&Heartbeat{b, 3, time.Second, 2, 3, 5, []DigestReport{{Digest{3, DigestChain, [16]byte{1}}, 5}}, 0},
+		&HeartbeatReply{b, 3, true, b, 5, 4, true, false, true, []Digest{{3, DigestContent, [16]byte{2}}}, false, 0}, &Fetch{3, 9},
 		&Entries{Commit: 9, Entries: entries}, &Release{b}, &TimeoutNow{b, 7},
 		&SnapshotOffer{Instance: 8, Commit: 9, Follower: "n1"},
 		&SnapshotFetch{Instance: 8, After: []byte("key"), Number: 3, Ahead: 2, Continues: true},
@@ -72,6 +72,7 @@ func TestEnvelope_TheFieldsOfVersion9RoundTrip(t *testing.T) {
 		env := enveloped(msg)
 		env.Version = placesSince
 		env.HeldID = 5
+		env.Window = Window{Len: 6, Sum: 7}
 		env.QuietFrom = 6
 		if msg.Kind() == KindReport {
 			env.Imported = 7

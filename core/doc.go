@@ -115,12 +115,12 @@
 // Damage, disasters and backup:
 //
 //	rollback.go, damage.go, undecided.go    disks that have lost promises or entries
-//	lineage.go, branch.go                   stopping the cluster when a rollback has created two branches
+//	lineage.go, window.go, branch.go        stopping the cluster when a rollback has created two branches
 //	ancestor.go, succession.go              recovered clusters, and stopping the members of the old one
 //	founding.go                             the voters for which a recovered cluster waits before it serves
 //	yield.go                                which nodes stop when two histories meet
 //	startup.go                              what a starting voter learns from its peers before it votes or campaigns
-//	digests.go                              detection of diverged state machines
+//	digests.go, dispute.go                  detection of diverged state machines
 //	space.go                                limiting old MVCC versions and discarding data when a disk is full
 //	archive.go                              the ID of the archive, and messages about unarchived entries
 //	archiver.go                             the interface of the component that takes continuous backups

@@ -112,7 +112,7 @@ func (n *Node) forgetMembers() {
 // AppendState appends a canonical encoding of the protocol state to dst. Nodes with equal encodings
 // are equivalent for the explorer, apart from their timers, which AppendTimers encodes. The
 // encoding omits the protocol versions, user functions and voting states observed from peers, and
-// the conflicts with their branches, which arise only after a disk rollback.
+// the comparison with their branches, which matters only after a disk rollback.
 // It also omits the information about recovered clusters and about shortages of disk space.
 func (n *Node) AppendState(dst []byte) []byte {
 	c := coder{written: dst, encode: true}
@@ -153,7 +153,7 @@ func (n *Node) codeState(c *coder) {
 	n.codeIdentity(c)
 	n.codeLocality(c)
 	n.codeDigests(c)
-	list(c, &n.branch.sums, func(s *instanceSum) { c.instance(&s.instance); word(c, &s.sum) })
+	list(c, &n.branch.sums, func(s *instanceSum) { c.instance(&s.instance); word(c, &s.sum); word(c, &s.bytes) })
 	c.Failed = c.Failed || len(n.branch.sums)%keptSums != 0
 	c.instance(&n.branch.quietFrom)
 	c.ballot(&n.acceptor.promised)
@@ -309,6 +309,7 @@ func (n *Node) codeDigests(c *coder) {
 		c.instance(&n.digests.disputed[k])
 	}
 	word(c, &n.digests.dissenters)
+	word(c, &n.digests.adopted)
 	c.instance(&n.digests.copiedAt)
 	word(c, &n.digests.verdict)
 	word(c, &n.digests.freezes)

@@ -82,6 +82,8 @@ type Envelope struct {
 	Functions FunctionSet
 	// Branch summarizes the sender's chosen entries.
 	Branch Branch
+	// Window is the checksum of the sender's last chosen values. It is zero before protocol version 9.
+	Window Window
 	// Clock is the sender's wall clock in a Promise or HeartbeatReply, and the master's estimate of
 	// the time in a Renew or ReportReply. Only package replica sets and reads it. It is not encoded
 	// for other messages.
@@ -222,6 +224,9 @@ type (
 		Commit  Instance
 		Last    Instance
 		Digests []DigestReport
+		// Dispute holds the sender and its dissenters while the sender has VerdictUnverified, and is otherwise
+		// empty. It is indexed by position in the sorted list of voters. Protocol version 9 has added it.
+		Dispute SeatSet
 	}
 	// HeartbeatReply is the response to a Heartbeat. If Granted is set, the sender is bound to
 	// honour the lease.
@@ -246,6 +251,7 @@ type (
 		Digests     []Digest
 		// UnverifiedCopy is the sender's Node.UnverifiedCopy. It is false before UnverifiedCopySince.
 		UnverifiedCopy bool
+		Dispute        SeatSet // see Heartbeat.Dispute
 	}
 
 	// Renew repeats the lease request of the Heartbeat with the same Round in the urgent lane, so

@@ -66,11 +66,15 @@ func New(cfg Config, r Restored, now Time) (*Node, error) {
 	n.acceptor.restore(r)
 	n.restoreVoidID(r)
 	n.restoreDamage(r)
+	n.restoreDispute(r.Dissenters)
 	n.beginStartWait()
 	n.log.restore(r)
 	n.branch.quietFrom = r.Commit + 1 - r.Quiet
 	if r.Committed != nil {
 		n.keepSum(r.Commit, r.Committed)
+	}
+	for k, v := range r.Earlier {
+		n.keepSum(r.Commit-1-Instance(k), v)
 	}
 	n.proposer.role = n.passiveRole()
 	n.proposer.master = NoSeat

@@ -72,8 +72,13 @@ type Restored struct {
 	Fence Ballot
 	// UnverifiedCopy is the result of Snapshotter.UnverifiedCopy.
 	UnverifiedCopy bool
+	// Dissenters holds the disks of the last stored result of Node.Dissenters.
+	Dissenters []Incarnation
 	// Committed is the value chosen at instance Commit, or nil if the log does not hold it.
 	Committed Value
+	// Earlier holds the values chosen at the instances before Commit, newest first and without gaps. The host
+	// supplies as many as a Window covers, if the log holds them.
+	Earlier []Value
 	// Quiet is the number of instances at the end of the committed log that are known to be control entries.
 	Quiet Instance
 	// Entries contains the accepted entry with the highest ballot for each instance above Commit,

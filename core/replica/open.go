@@ -215,7 +215,9 @@ func restore(cfg Config, d disk.Disk, sm StateMachine, log *tlog.Log, opened *tl
 	}
 	opened.Restored.Joins = opened.StoreKept || incidents.file.joins
 	opened.Restored.Solitude = incidents.file.solitude
+	opened.Restored.Dissenters = incidents.file.dissenters
 	opened.Restored.Committed = chosenValue(log, opened.Restored.Commit)
+	opened.Restored.Earlier = valuesBefore(log, opened.Restored.Commit)
 	opened.Restored.Quiet = countQuiet(log, opened.Restored.Commit)
 	marked, err := findMarker(d, cfg.Dir)
 	if err != nil {
@@ -243,6 +245,7 @@ func restore(cfg Config, d disk.Disk, sm StateMachine, log *tlog.Log, opened *tl
 		r.recovery = append(r.recovery, fmt.Sprintf("the store is at instance %d but the log begins at %d: a snapshot is required", sm.Applied(), opened.Base))
 		r.rebuild(now)
 	}
+	r.divergence.checkVerdict(now)
 	r.publish()
 	return r, nil
 }
@@ -259,6 +262,19 @@ func chosenValue(log *tlog.Log, i core.Instance) core.Value {
 		return nil
 	}
 	return entries[0].Value
+}
+
+// valuesBefore returns the chosen values that precede instance i in a core.Window, newest first. It blocks.
+func valuesBefore(log *tlog.Log, i core.Instance) (values []core.Value) {
+	for bytes := 0; i > 1 && len(values) < core.MaxWindowLen-1 && bytes <= core.MaxWindowBytes; i-- {
+		v := chosenValue(log, i-1)
+		if v == nil {
+			break
+		}
+		values = append(values, v)
+		bytes += len(v)
+	}
+	return values
 }
 
 // maxQuiet limits the number of entries that countQuiet reads. It covers many restarts and changes of voters.
