@@ -14,11 +14,11 @@ import (
 func TestDisasters_FocusedRunsReachEveryOutcome(t *testing.T) {
 	t.Parallel()
 	missing := []cluster.Mark{cluster.MarkForked, cluster.MarkRelearned, cluster.MarkStopped, cluster.MarkRecovered,
-		cluster.MarkRecoveryCut, cluster.MarkObsolete}
+		cluster.MarkRecoveryCut, cluster.MarkObsolete, cluster.MarkYielded, cluster.MarkFounderLost}
 	if testing.Short() {
 		missing = []cluster.Mark{cluster.MarkForked, cluster.MarkRecovered} // the others are rare
 	}
-	for seed := range seedsUntil(25, func() bool { return len(missing) == 0 }) {
+	for seed := range seedsUntil(100, func() bool { return len(missing) == 0 }) {
 		for _, focused := range config.WithFocused(seed) {
 			if config.PresetOf(focused) != "bare disasters" {
 				continue

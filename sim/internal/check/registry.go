@@ -83,7 +83,7 @@ var registry = []Check{
 		Summary:     "a member that still advertises its former address does not undo an operator's update",
 		Explanation: "A member has undone an operator's update of its address, so the machine at the new address is refused."},
 	{ID: "one-history", Source: "internal/oracle/check_branch.go",
-		Summary:     "after a rollback of a majority or a recovery, no node mixes two histories, proof of a conflict stops the cluster, and a recovered cluster waits for a majority of its voters",
+		Summary:     "after a rollback of a majority or a recovery, no node mixes two histories, proof of a conflicting update stops the cluster, and a recovered cluster waits for a majority of its voters",
 		Explanation: "A node applied one history on top of another, or two histories can accept updates. Acknowledged updates are silently undone."},
 	{ID: "true-conflict", Source: "internal/oracle/check_branch.go",
 		Summary:     "a node stops only after a rollback of a majority or a recovery, and sets its files aside only if a recovery has kept their updates",
