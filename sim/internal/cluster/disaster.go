@@ -554,6 +554,7 @@ func (d *Disaster) Assist() {
 		d.settledAt = 0
 	}
 	w.wipeObsolete()
+	w.wipeEstranged()
 	d.emptyStranded()
 	d.overrideWait()
 	if d.Active() && !w.viable(w.Truth) {

@@ -531,6 +531,16 @@ func (w *World) wipeObsolete() {
 	}
 }
 
+// wipeEstranged lets the operator empty the nodes of another branch that has removed all nodes of a serving World.Truth.
+// The two branches need never contact each other.
+func (w *World) wipeEstranged() {
+	for _, n := range w.RequiredNodes() {
+		if w.Truth.Leases.Holder != core.NoSeat && n.Truth.SameCluster(w.Truth) && !n.fits(w.Truth) && n.distrustsSuccessor() {
+			w.emptyDirectories(n)
+		}
+	}
+}
+
 func (w *World) emptyDirectories(n *Node) {
 	n.keepDown("an operator moves its files away")
 	n.ReplaceDisk()

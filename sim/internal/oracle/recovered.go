@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
 // This file computes the branch of a recovered cluster. Its values up to the recovery point are
@@ -88,9 +87,9 @@ func (g *ChosenLog) beginCluster(r RecoveryPoint) {
 	g.open = nil
 	for seat, from := range g.removedFrom {
 		g.removedFrom[seat] = min(from, r.Genesis.Start+1)
-		if r.Setting.Members.Find(config.NodeName(core.Seat(seat))) != nil {
-			g.removedFrom[seat] = 0 // a clone takes its members from the configuration
-		}
+	}
+	if len(r.Genesis.Ancestors) == 0 {
+		clear(g.removedFrom[:]) // a clone takes its members from the configuration
 	}
 }
 
