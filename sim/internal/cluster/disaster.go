@@ -297,7 +297,8 @@ func (d *Disaster) strikeWith(most core.SeatSet, images []Image) {
 }
 
 // mayRestore reports whether restoring the images would roll back a cluster that is otherwise
-// intact, and would leave no majority untouched. The cluster may have outgrown the image of its only voter.
+// intact, and would leave no majority untouched. The cluster may have outgrown the image of its only voter, unless
+// it removes that node. The two branches would then never contact each other.
 func (d *Disaster) mayRestore(images []Image) bool {
 	var most core.SeatSet
 	for _, image := range images {
@@ -306,7 +307,8 @@ func (d *Disaster) mayRestore(images []Image) bool {
 		}
 		most = most.With(image.node.Seat)
 	}
-	return d.intact() && (len(images) == 1 || d.w.blocksEveryMajority(most))
+	isOutgrown := len(images) == 1 && !images[0].node.mayLoseItsVote()
+	return d.intact() && (isOutgrown || d.w.blocksEveryMajority(most))
 }
 
 // blocksEveryMajority reports whether every majority of the current and of the next voters has a node in set.
@@ -554,7 +556,6 @@ func (d *Disaster) Assist() {
 		d.settledAt = 0
 	}
 	w.wipeObsolete()
-	w.wipeEstranged()
 	d.emptyStranded()
 	d.overrideWait()
 	if d.Active() && !w.viable(w.Truth) {

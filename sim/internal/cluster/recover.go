@@ -52,14 +52,18 @@ func (d *Disaster) beginLoss() {
 	d.after(lag, func() {
 		w.EndCut(cut)
 		// A node that the old cluster has removed cannot make its members obsolete.
-		leaves := slices.ContainsFunc(w.Budget.configurations(), func(c *oracle.Configuration) bool { return !c.Seats.Has(survivor.Seat) })
-		if leaves || survivor.Ledger.Last == 0 || !d.intact() {
+		if survivor.mayLoseItsVote() || survivor.Ledger.Last == 0 || !d.intact() {
 			d.phase = noDisaster
 			return
 		}
 		d.phase = disasterStrikes
 		d.lose(most, survivor)
 	})
+}
+
+// mayLoseItsVote reports whether the node is not a voter, or a pending change of voters would remove it.
+func (n *Node) mayLoseItsVote() bool {
+	return slices.ContainsFunc(n.W.Budget.configurations(), func(c *oracle.Configuration) bool { return !c.Seats.Has(n.Seat) })
 }
 
 // lose takes the nodes in most away and schedules the recovery.
@@ -526,16 +530,6 @@ func (w *World) wipeObsolete() {
 		}
 		unwanted := n.IsRunning() && w.isAbandoned(n.Truth) && w.Truth.Leases.Holder == core.NoSeat
 		if n.reportsUnmerged() || n.hasYielded() || unwanted || n.distrustsSuccessor() {
-			w.emptyDirectories(n)
-		}
-	}
-}
-
-// wipeEstranged lets the operator empty the nodes of another branch that has removed all nodes of a serving World.Truth.
-// The two branches need never contact each other.
-func (w *World) wipeEstranged() {
-	for _, n := range w.RequiredNodes() {
-		if w.Truth.Leases.Holder != core.NoSeat && n.Truth.SameCluster(w.Truth) && !n.fits(w.Truth) && n.distrustsSuccessor() {
 			w.emptyDirectories(n)
 		}
 	}
