@@ -40,7 +40,7 @@ import (
 //	   A handshake reports how the dialler's cluster lists the listener (see Called).
 //	   Every message carries a checksum of the sender's last chosen values (see Window).
 //	   A cluster that is created from existing data is forming until enough voters have that data (see founding.go).
-//	   Messages show whether a history has updates, and a history without any yields (see yield.go).
+//	   Messages and handshakes show whether a history has updates, and a history without any yields (see yield.go).
 //	   A ReportReply carries the lease period of the master.
 //	   Heartbeats, their responses and the incident file record a dispute about digests (see dispute.go).
 const (

@@ -37,6 +37,17 @@ func (c claim) yieldsTo(other claim) bool { return !c.updates && !c.outranks(oth
 // acknowledged no update since the two parted.
 func (n *Node) Yielded() bool { return n.acceptor.voidID == yieldedID }
 
+// FencedProvisionally reports whether this node is obsolete because of a successor that is not known to have any
+// update. The other members of this node's cluster may then still serve.
+func (n *Node) FencedProvisionally() bool { return n.acceptor.voidID == fencedID }
+
+// AheadOfSuccessor reports whether a recovery from this provisionally fenced node would keep all that its successor
+// is known to hold, and further updates.
+func (n *Node) AheadOfSuccessor() bool {
+	g := n.succession.genesis
+	return n.FencedProvisionally() && g != nil && n.Notice().HasExtraUpdates && g.keptOnly(n.dataCluster(), n.Branch())
+}
+
 // quietFrom returns an instance from which this node's log certainly holds no update.
 //
 // Accepted entries count too, because the master may have acknowledged one of them and then failed.
@@ -53,6 +64,11 @@ func (n *Node) quietFrom() Instance {
 		return n.identity.genesis.Start + 1
 	}
 	return n.branch.quietFrom
+}
+
+// Quiet reports whether this node's log certainly holds no update since its cluster was created.
+func (n *Node) Quiet() bool {
+	return n.identity.genesis != nil && n.quietFrom() <= n.identity.genesis.Start+1
 }
 
 // mayHoldUpdateFrom reports whether the sender's log may hold an update at instance i or later.
@@ -177,7 +193,7 @@ func (n *Node) outlive(env *Envelope, successor Incarnation) {
 // an update in the meantime, in which case its next message fences that master.
 func (n *Node) onOutlived(env *Envelope, successor Incarnation) {
 	addressed := env.ToInc == n.cfg.Incarnation && successor == n.Cluster() && !n.fromRemoved(env)
-	if addressed && n.quietFrom() <= n.identity.genesis.Start+1 {
+	if addressed && n.Quiet() {
 		n.becomeObsolete(yieldedID)
 	}
 }
