@@ -202,6 +202,17 @@ func TestYield_UpdatesThatARecoveryHasKeptFenceAMajorityThatHasLostThem(t *testi
 	}
 }
 
+func TestYield_ARecoveryFencesTheMasterOfAFormingCluster(t *testing.T) {
+	c := forming(t, "a b c")
+	c.run(testLease)
+	founder := c.hosts[0]
+	require.Equal(t, RoleMaster, founder.node.Role())
+	c.recoverOn(c.hosts[1], Recovery{})
+	c.run(3 * testLease)
+	require.True(t, founder.node.Obsolete())
+	require.Empty(t, c.yielded())
+}
+
 func TestYield_AProbeThatRepeatsAnAbridgedEnvelopeStopsNoNode(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b1, Commit: 1}, Setting: EncodeSetting(nil, Setting{}.withBarrier(1, 7, 0))})
 	env := s.withBranch(1, branchOf([]uint32{8, 0}), &Probe{})

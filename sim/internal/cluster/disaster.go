@@ -31,6 +31,8 @@ type Disaster struct {
 	struck        bool // the run has had a disaster
 	// strandedAt is the time since which the operator has seen a stopped node beside a viable cluster, or 0.
 	strandedAt int64
+	// soleImage is the disk of the only voter of its branch, or nil if the run has not had such a voter.
+	soleImage *Image
 }
 
 // disasterPhase is the progress of a disaster. It advances in the order of the constants and then
@@ -68,6 +70,10 @@ const (
 	PartReplaced
 	PartReturn
 	PartWait
+	PartConvert
+	PartFounder
+	PartFounderAt
+	PartSoleImage
 )
 
 // The ways in which the nodes that a rollback has not touched can be absent afterwards.
@@ -78,7 +84,7 @@ const (
 )
 
 // disasterParts describes the choices for each DisasterPart. A part without words is a node, a position of
-// a disk operation or, if timed is set, a duration. The words appear in saved schedules and must not change.
+// a disk operation, a number of steps or, if timed is set, a duration. The words appear in saved schedules and must not change.
 var disasterParts = [...]struct {
 	ppm   int
 	words []string
@@ -98,7 +104,11 @@ var disasterParts = [...]struct {
 	PartReplaced: {ppm: 500_000, words: []string{"later", "immediately"}},
 	PartReturn: {ppm: 600_000, words: []string{
 		"never gets its old disks back", "returns with its old disks", "keeps running behind a network partition"}},
-	PartWait: {ppm: 500_000, words: []string{"serves alone", "waits for a majority of the former voters"}},
+	PartWait:      {ppm: 500_000, words: []string{"serves alone", "waits for a majority of the former voters"}},
+	PartConvert:   {ppm: 300_000, words: []string{"replaces the old one", "is independent of the old one, as after a conversion"}},
+	PartFounder:   {ppm: 600_000, words: []string{"is left alone", "is lost for a while", "is told to serve alone"}},
+	PartFounderAt: {ppm: 900_000},
+	PartSoleImage: {ppm: 800_000, words: []string{"takes new images", "uses the image of the only voter that the cluster once had"}},
 }
 
 // maxRecoveryOps is about the number of disk operations of a recovery.
@@ -114,6 +124,8 @@ func (d *Disaster) outcomes(part DisasterPart) int {
 		return d.w.Opts.Nodes - 1
 	case part == PartCrash:
 		return maxRecoveryOps
+	case part == PartFounderAt:
+		return maxFormingSteps
 	case disasterParts[part].timed:
 		return len(d.w.Durations.Fault) - 1
 	default:
@@ -150,6 +162,7 @@ func (d *Disaster) after(delay int64, run func()) {
 // draw may begin a disaster in the given time slot.
 func (d *Disaster) draw(slot uint32) {
 	w := d.w
+	d.keepSoleImage()
 	for _, class := range []config.Fault{config.FaultRollbackMost, config.FaultLoseMost} {
 		odds := choice.Odds{PPM: w.Opts.Rates[class], Outcomes: 1}
 		if d.phase != noDisaster || !d.intact() || w.Choose(choice.Identity{N: slot, M: uint32(class)}, choice.DecideDisaster, odds) == 0 {
@@ -165,6 +178,20 @@ func (d *Disaster) draw(slot uint32) {
 		}
 	}
 }
+
+// keepSoleImage takes an image of the only voter of a cluster that may grow and then be rolled back.
+func (d *Disaster) keepSoleImage() {
+	w := d.w
+	if w.Opts.Rates[config.FaultRollbackMost] == 0 || w.Voters().Len() != 1 || d.hasSoleImage() || d.phase != noDisaster || !d.intact() {
+		return
+	}
+	if n := w.NodesIn(w.Voters())[0]; n.IsRunning() && n.DiskHealthy() {
+		image := n.TakeImage()
+		d.soleImage = &image
+	}
+}
+
+func (d *Disaster) hasSoleImage() bool { return d.soleImage != nil && d.soleImage.truth == d.w.Truth }
 
 // intact reports whether a disaster may hit the cluster. It must have no other damage, because the
 // checks could not attribute a failure then.
@@ -204,13 +231,20 @@ func (w *World) NodesIn(set core.SeatSet) (nodes []*Node) {
 }
 
 // beginRollback takes images of the disks of a majority, and restores them later. It may first cut
-// off the other nodes, which are then behind the images instead of ahead of them.
+// off the other nodes, which are then behind the images instead of ahead of them. A cluster that has grown
+// from one voter may instead get the old image of that voter back.
 //
 // Under the locality rule, a majority of votes does not choose a value, so the oracle would see a
 // fork that never takes place.
 func (d *Disaster) beginRollback() {
 	w := d.w
 	if w.Opts.Rule == core.RuleLocality.String() {
+		return
+	}
+	if d.hasSoleImage() && w.Voters().Len() > 1 && d.choose(PartSoleImage) != 0 {
+		image := *d.soleImage
+		d.soleImage = nil
+		d.strikeWith(image.node.Self(), []Image{image})
 		return
 	}
 	d.phase = disasterLooms
@@ -235,20 +269,36 @@ func (d *Disaster) beginRollback() {
 		if cut != nil {
 			w.EndCut(cut)
 		}
-		if len(images) < most.Len() || !d.mayRestore(images) {
+		if len(images) < most.Len() {
 			d.phase = noDisaster
 			return
 		}
-		d.phase = disasterStrikes
-		for _, n := range w.NodesIn(most) {
-			n.keepDown("its disk is about to be rolled back")
-		}
-		d.restoreWhenIdle(most, images)
+		d.strikeWith(most, images)
 	})
 }
 
+// strikeWith stops the nodes in most, and then rolls them back to their images.
+func (d *Disaster) strikeWith(most core.SeatSet, images []Image) {
+	w := d.w
+	if !d.mayRestore(images) {
+		d.phase = noDisaster
+		return
+	}
+	d.phase = disasterStrikes
+	for _, n := range w.NodesIn(most) {
+		n.keepDown("its disk is about to be rolled back")
+	}
+	if !w.blocksEveryMajority(most) {
+		for _, n := range w.NodesIn(^most) {
+			n.keepDown("no master may outlive the rollback")
+		}
+	}
+	d.restoreWhenIdle(most, images)
+}
+
 // mayRestore reports whether restoring the images would roll back a cluster that is otherwise
-// intact, and would leave no majority untouched.
+// intact, and would leave no majority untouched. The cluster may have outgrown the image of its only voter, unless
+// it removes that node. The two branches would then never contact each other.
 func (d *Disaster) mayRestore(images []Image) bool {
 	var most core.SeatSet
 	for _, image := range images {
@@ -257,8 +307,14 @@ func (d *Disaster) mayRestore(images []Image) bool {
 		}
 		most = most.With(image.node.Seat)
 	}
-	g := d.w.Truth.Log
-	return d.intact() && !g.Configuration(g.Prefix).Majority(^most) && !g.Newest().Majority(^most)
+	isOutgrown := len(images) == 1 && !images[0].node.mayLoseItsVote()
+	return d.intact() && (isOutgrown || d.w.blocksEveryMajority(most))
+}
+
+// blocksEveryMajority reports whether every majority of the current and of the next voters has a node in set.
+func (w *World) blocksEveryMajority(set core.SeatSet) bool {
+	g := w.Truth.Log
+	return !g.Configuration(g.Prefix).Majority(^set) && !g.Newest().Majority(^set)
 }
 
 // keepDown kills the node's process and lets no new one start until the disaster releases the node.
@@ -285,7 +341,7 @@ func (d *Disaster) restoreWhenIdle(most core.SeatSet, images []Image) {
 	switch {
 	case !d.mayRestore(images):
 		d.phase = noDisaster
-		w.release(most)
+		w.release(w.Seats())
 		return
 	case !w.NoBallotInUse():
 		d.after(int64(w.Opts.Lease)/4, func() { d.restoreWhenIdle(most, images) })
@@ -293,7 +349,7 @@ func (d *Disaster) restoreWhenIdle(most core.SeatSet, images []Image) {
 	}
 	w.TookEffect(d.cause)
 	w.RollBack(images...)
-	w.release(most)
+	w.release(w.Seats())
 	away := int64(w.Opts.Lease) + d.span(PartAway)
 	switch d.choose(PartOthers) {
 	case othersReachable:
@@ -398,13 +454,18 @@ func (w *World) hasNodes(t *Truth) bool {
 	return slices.ContainsFunc(w.Nodes, func(n *Node) bool { return n.Truth == t })
 }
 
-// observe chooses the branch to which the cluster must converge, and ends the disaster once it has.
+// Observe chooses the branch to which the cluster must converge, and ends the disaster once it has.
 // The newest branch may have lost its majority, if a voter has learned the older one meanwhile. If it has
-// lost all of its nodes, the operator can only recover from another branch.
-func (d *Disaster) observe() {
+// lost all of its nodes, the operator can only recover from another branch. The operator gives a recovery up
+// if the recovered cluster has yielded before it had any update.
+func (d *Disaster) Observe() {
 	w := d.w
 	if d.phase != disasterAftermath {
 		return
+	}
+	if t := w.Truth.yieldedTo; t != nil && !t.SameCluster(w.Truth) && !w.viable(w.Truth) && !w.Truth.Log.HasOwnUpdates() && w.hasNodes(t) {
+		w.Truth.yieldedTo = nil
+		w.lead(t)
 	}
 	for _, t := range slices.Backward(w.Truths) {
 		if t.SameCluster(w.Truth) && !w.viable(w.Truth) && (w.viable(t) || !w.hasNodes(w.Truth) && w.hasNodes(t)) {
@@ -429,12 +490,15 @@ func (d *Disaster) observe() {
 	d.phase = noDisaster
 }
 
-// emptyStranded lets the operator empty the nodes that a conflict has stopped although the cluster keeps a
-// master. The cluster has removed such a node, or knows of a removal that the node has missed. The operator
-// first allows time for the conflict to stop the cluster.
+// emptyStranded lets the operator empty the nodes that have stopped although the cluster keeps a master. Such a node
+// has yielded, or a mistaken recovery has fenced it. If a conflict has stopped it, the cluster has removed it, or knows of
+// a removal that it has missed. The operator first allows time for a conflict to stop the cluster.
 func (d *Disaster) emptyStranded() {
 	w := d.w
-	stranded := slices.DeleteFunc(w.RequiredNodes(), func(n *Node) bool { return !n.reportsConflict() })
+	stranded := slices.DeleteFunc(w.RequiredNodes(), func(n *Node) bool {
+		awaitsSuccessor := !n.Truth.SameCluster(w.Truth) && !w.isAbandoned(n.Truth)
+		return !n.reportsStop() || awaitsSuccessor && n.Status().Wait.Reason != replica.WaitConflict
+	})
 	switch {
 	case len(stranded) == 0 || w.Truth.Leases.Holder == core.NoSeat:
 		d.strandedAt = 0
@@ -442,7 +506,8 @@ func (d *Disaster) emptyStranded() {
 		d.strandedAt = w.Now
 	case w.Now >= d.strandedAt+2*int64(w.Opts.Lease):
 		for _, n := range stranded {
-			if n.Truth.SameCluster(w.Truth) { // otherwise an operator has already replaced the stopped cluster
+			// The operator has already replaced any other cluster.
+			if n.Truth.SameCluster(w.Truth) && n.Status().Wait.Reason == replica.WaitConflict {
 				removals := len(w.Nodes[w.Truth.Leases.Holder].Status().Members.Retired) > 0
 				w.Report(oracle.CheckStranded(n.Seat, removals))
 			}
@@ -455,7 +520,10 @@ func (d *Disaster) emptyStranded() {
 func (d *Disaster) overrideWait() {
 	w := d.w
 	for _, n := range w.RequiredNodes() {
-		if n.Truth != w.Truth || !n.IsRunning() || n.Status().Wait.Reason != replica.WaitVoters {
+		if n.Truth != w.Truth || !n.IsRunning() {
+			continue
+		}
+		if reason := n.Status().Wait.Reason; reason != replica.WaitVoters && reason != replica.WaitForming {
 			continue
 		}
 		gone := func(other *Node) bool { return !d.returning.Has(other.Seat) }
@@ -468,6 +536,7 @@ func (d *Disaster) overrideWait() {
 // ServeAlone ends the wait of a recovered node for the former voters.
 func (w *World) ServeAlone(n *Node) {
 	n.Truth.MustAwaitVoters = false
+	n.Truth.MayServeAlone = true
 	w.SendAdmin(n, (*replica.Replica).ServeAlone, func(*Request) {})
 }
 
@@ -475,7 +544,7 @@ func (w *World) ServeAlone(n *Node) {
 // of voters left, the operator recovers the cluster. The operator also attends to obsolete nodes.
 func (d *Disaster) Assist() {
 	w := d.w
-	d.observe()
+	d.Observe()
 	if !d.struck {
 		return
 	}
