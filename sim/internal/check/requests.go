@@ -117,6 +117,11 @@ func (u *addressUpdate) check(step *oracle.MembershipStep, name string, advertis
 	requested := slices.ContainsFunc(attempts, func(a *cluster.Attempt) bool {
 		return !a.Done && a.Name == name && a.Request.Op == core.MemberOpMove && performs(step, a)
 	})
+	// An update changes one address. A master that has moved replaces all of them with those in its configuration.
+	requested = requested && !slices.ContainsFunc(step.Old.Voters, func(other core.Member) bool {
+		after := step.Next.Find(other.Name)
+		return other.Name != name && after != nil && after.Address != other.Address
+	})
 	switch {
 	case member == nil:
 	case requested && member.Former == "" && slices.Contains(advertised, member.Address):
