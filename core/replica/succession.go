@@ -136,7 +136,7 @@ func (s *succession) keepFiles(now core.Time, reason string) {
 	}
 	s.exceeded[s.successor] = reason
 	s.r.step(now, core.HasExtraUpdates{Successor: s.successor})
-	s.r.incidents.record(now, Incident{Kind: IncidentUnmerged, ID: s.successor.String(), Text: s.unmergedText()})
+	s.r.incidents.record(now, Incident{Kind: IncidentUnmerged, ID: s.successor.String(), Text: fencedIncidentText(s.successor, reason)})
 }
 
 // whyObsolete returns the reason why an obsolete node has not joined the recovered cluster.
@@ -155,9 +155,17 @@ func (s *succession) whyObsolete() Wait {
 	}
 }
 
-// unmergedText returns the text of the incident of a node that holds more than the recovered cluster.
+// fencedIncidentText names no step that gives up files, because the incident outlasts a later recovery of this node.
 //
 //archcheck:allow advice because the text is stored in the incident file
+func fencedIncidentText(successor core.Incarnation, reason string) string {
+	return fmt.Sprintf("this node was fenced by the recovered cluster %v and kept its files, because %s. "+
+		"Next: if it is still fenced, follow the advice of arakoon status. Otherwise no further step is needed", successor, reason)
+}
+
+// unmergedText explains the state of a node that holds more than the recovered cluster.
+//
+//archcheck:allow advice because only this file has the facts of the comparison
 func (s *succession) unmergedText() string {
 	how := fmt.Sprintf("recovered as %v at instance %d", s.successor, s.ancestor.Through)
 	if s.ancestor.Through == 0 {

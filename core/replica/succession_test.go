@@ -166,7 +166,7 @@ func TestSuccession_ANodeThatYieldsDropsItsPendingResponses(t *testing.T) {
 	k := (m + 1) % 3
 	r := b.nodes[k]
 	probe := core.Envelope{From: core.Seat(m), To: core.Seat(k), Cluster: r.node.Cluster(), FromInc: b.nodes[m].cfg.Core.Incarnation,
-		ToInc: r.cfg.Core.Incarnation, Version: core.Version, Branch: r.node.Branch(), Msg: &core.Probe{}}
+		ToInc: r.cfg.Core.Incarnation, Version: core.Version, Branch: r.node.Branch(), QuietFrom: 1000, Msg: &core.Probe{}}
 	r.Deliver(b.now, probe)
 	otherBarrier := []byte(probe.Branch.Lineage)
 	otherBarrier[len(otherBarrier)-1]++

@@ -45,7 +45,7 @@ const (
 	WaitYielded           WaitReason = "obsolete, another history continues"
 	WaitObsoleteComparing WaitReason = "obsolete, comparing logs" // Successor
 	WaitObsoleteUnreached WaitReason = "obsolete, recovered cluster not reached"
-	WaitObsoleteUnmerged  WaitReason = "obsolete, holds further updates" // Detail is the text of the Incident
+	WaitObsoleteUnmerged  WaitReason = "obsolete, holds further updates" // Detail is the whole explanation
 	WaitRemoved           WaitReason = "removed"
 	WaitMisplaced         WaitReason = "not at the address of a member"
 	WaitStoppedByCall     WaitReason = "stopped by the call of another cluster"

@@ -38,14 +38,25 @@ func ServeAlone(survivor string) string {
 		"one failed disk can then lose acknowledged updates: arakoon node serve-alone " + survivor
 }
 
+// NotGone explains why a node does not serve alone while the named voters are running outside its cluster.
+func NotGone(voters []string) string {
+	return "these voters are running and have not joined this node: " + strings.Join(voters, ", ") + ". They may still " +
+		"serve, or hold acknowledged updates that this node lacks. Only to give up their data, stop them, keep their " +
+		"files, and repeat this command"
+}
+
+// wayBack is the procedure that starts etcd again after a conversion.
+const wayBack = "on each node, move everything but member.etcd out of the data directory, rename member.etcd to member, " +
+	"and start etcd. The lost node must then stay off, or return with an empty directory"
+
 // StopFirst is the step for an operator whose recovered or restored cluster has yielded, or would yield.
 const StopFirst = "To replace a cluster that serves, which gives up its updates, stop all of its nodes first, and then " +
 	"recover or restore again"
 
 // StartOver is the last resort for a cluster that was created from existing data, if every node with that data is lost.
 const StartOver = "stop all nodes and start over from the source of the data, which gives up any update that this " +
-	"cluster has acknowledged. After a conversion or etcdutl snapshot restore, that source is the directory member.etcd " +
-	"of each node. Otherwise it is the backup, or the files from before the recovery: " +
+	"cluster has acknowledged. After a conversion or etcdutl snapshot restore, that source is the directory member.etcd: " +
+	wayBack + ". Otherwise the source is the backup, or the files from before the recovery: " +
 	`see "Loss of the first node" in docs/operations/recovery.md`
 
 // waitTexts holds the text of each reason. Waiting replaces the words in braces.
@@ -60,8 +71,9 @@ var waitTexts = map[replica.WaitReason]string{
 		"configuration file is up (arakoon status -o ini prints the current configuration). A new member must " +
 		"first be added with arakoon member add",
 	replica.WaitBootstrapPermission: "this node has no data, and has found no cluster to join. Next: check that its " +
-		"disk is mounted and that the other nodes are running. If all nodes have lost their data, stop them and run " +
-		"arakoon restore. Only if the cluster has never run, create it with arakoon cluster bootstrap",
+		"disk is mounted and that the other nodes are running. If the data directory contains member.etcd, this node " +
+		"waits for the member that has converted etcd's data. If that member is lost, stop all nodes, and " + wayBack +
+		". If all nodes have lost their data, stop them and run arakoon restore. Only if the cluster has never run, create it with arakoon cluster bootstrap",
 	replica.WaitLacksLog: "this node has a store and an empty log directory: check that the log's disk is mounted. " +
 		"The node joins as soon as a node of the store's cluster is up. If the logs of a majority are lost, keep the " +
 		"store files, stop the nodes and run arakoon cluster recover on the one with the newest store",
@@ -82,7 +94,7 @@ var waitTexts = map[replica.WaitReason]string{
 	replica.WaitVoters: "this node was recovered or restored, and elects no master until it has been joined " +
 		"by {count} of the voters {names}. Next: start them with empty directories. " + ServeAlone("{node}"),
 	replica.WaitForming: "this cluster was created from existing data, and serves no client until enough voters have " +
-		"a copy. It needs {count} more of {names}, and also waits for every copy that advances. " +
+		"a copy. It needs {count} more, and also waits for every copy that advances (without a vote: {names}). " +
 		"Next: run arakoon status, which shows the progress of the copies and how to end the wait",
 	replica.WaitFirstCopy: "this node has no copy of the data yet, and knows no master. Next: start the nodes that have " +
 		"the data, and run arakoon status. Only if all of them are lost, " + StartOver,
@@ -184,7 +196,7 @@ func Waiting(st *replica.Status) string {
 	}
 	return strings.NewReplacer(
 		"{node}", st.Name,
-		"{names}", strings.Join(w.Names, ", "),
+		"{names}", cmp.Or(strings.Join(w.Names, ", "), "none"),
 		"{csv}", strings.Join(w.Names, ","),
 		"{count}", fmt.Sprint(w.Count),
 		"{detail}", w.Detail,

@@ -6,6 +6,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/realnet/host"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
@@ -144,9 +145,35 @@ func (s *Server) AllowBootstrap(done func(error)) {
 	s.submitAdmin(done, func(r *replica.Replica, now core.Time, tag any) { r.AllowBootstrap(now, tag) })
 }
 
-// ServeAlone lets a recovered or restored node elect itself without waiting for the other voters.
+// ServeAlone lets a converted, recovered or restored node serve without waiting for the other voters. The operator
+// states that those voters are gone, so it fails if one of them is running outside this cluster. It may block for a
+// few seconds.
 func (s *Server) ServeAlone(done func(error)) {
+	if running := s.awaitedElsewhere(); len(running) > 0 {
+		done(&replica.Refused{Reason: core.ReasonRefused, Text: advice.NotGone(running)})
+		return
+	}
 	s.submitAdmin(done, func(r *replica.Replica, now core.Time, tag any) { r.ServeAlone(now, tag) })
+}
+
+// awaitedElsewhere returns the voters for which this node waits, and which respond although they have not joined it.
+// They may serve as another cluster or as etcd, or hold the only copy of acknowledged updates.
+func (s *Server) awaitedElsewhere() (names []string) {
+	st := s.Status()
+	if st.Wait.Reason != replica.WaitVoters && st.Wait.Reason != replica.WaitForming {
+		return nil
+	}
+	absent := slices.DeleteFunc(slices.Clone(s.cfg.Nodes), func(n peer.Node) bool {
+		_, joined := st.Joining[n.Name]
+		return joined || !slices.Contains(st.Wait.Names, n.Name)
+	})
+	for _, probed := range (Prober{s}).Ask(context.Background(), absent) {
+		p := s.peers.Peer(probed.Name)
+		if probed.Problem == "" || p != nil && (p.Connected() || p.LastRefusal() != nil) {
+			names = append(names, probed.Name)
+		}
+	}
+	return names
 }
 
 // Checkpoint writes the applied state to the store file.

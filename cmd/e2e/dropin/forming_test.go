@@ -4,6 +4,7 @@ package dropin
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -69,7 +70,7 @@ func TestConversionAcknowledgesNothingOnOneDiskAndSurvivesTheLossOfItsFounder(t 
 	require.Contains(t, founder.requireEtcdctlFails("snapshot", "save", snapshot, "--command-timeout=3s"), "--allow-stale")
 
 	signalAndWait(syscall.SIGKILL, founder)
-	others[0].waitLog("member.etcd of each node")
+	others[0].waitLog("rename member.etcd to member")
 	others[0].waitOutput("no running node has the data", "status")
 	signalAndWait(syscall.SIGTERM, others...)
 	for _, m := range others {
@@ -81,6 +82,8 @@ func TestConversionAcknowledgesNothingOnOneDiskAndSurvivesTheLossOfItsFounder(t 
 
 	s.launchArakoon(founder)
 	founder.waitOutput("is absent", "status")
+	out, err := harness.Output("", harness.Binary(t), "--endpoints", founder.clients, "node", "serve-alone", founder.name)
+	require.Contains(t, fmt.Sprint(out, err), "are running and have not joined this node")
 	founder.requireEtcdctlFails("put", "key", "refused", "--command-timeout=2s")
 }
 

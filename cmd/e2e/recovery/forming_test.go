@@ -179,6 +179,7 @@ func TestMistakenRecoveryLosesNoAcknowledgedUpdate(t *testing.T) {
 		c.StartNodes(node2, node0)
 		c.waitStopped(node0)
 		c.WaitForAdvice(`Next: stop ` + node2 + ` and keep.*arakoon cluster recover ` + node0 + ` --yes.*serve-alone`)
+		require.Contains(t, c.MustFail("node", "serve-alone", node2), "are running and have not joined this node: "+node0)
 		c.StopNodes(node2)
 		c.recoverOn(node0)
 		c.startEmpty(node1, node2)

@@ -154,7 +154,8 @@ voters can still join later.
 
 Use it only if the machines of the other voters are gone or will stay off. If they
 run with their old data, or with another recovery or restore, two clusters may accept
-updates. Until they have a copy, one failed disk can lose acknowledged updates.
+updates. Until they have a copy, one failed disk can lose acknowledged updates. The
+command is refused while NODE reaches such a voter.
 
 The command also lets a node that lists only itself start or keep a new cluster,
 although another cluster calls it as a member.

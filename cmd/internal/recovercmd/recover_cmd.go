@@ -157,7 +157,8 @@ func loadNodeConfig(a *term.App) (*config.Config, error) {
 		return nil, term.UsageErrorf(
 			"no configuration file specified: pass --config FILE, which lists the node's directories, " +
 				"or --cluster NAME for a colocated cluster. " +
-				"For a member that was started with etcd's flags, write it as in docs/guides/etcd-binary.md")
+				"For a member that was started with etcd's flags, arakoon status -o ini prints the file while the node runs. " +
+				"Set home to its data directory, as in docs/guides/etcd-binary.md")
 	}
 	cfg, warnings, err := connect.LoadNodes(a, connect.ConfigPath(a))
 	a.PrintConfigWarnings(warnings)
@@ -304,7 +305,7 @@ func askMembers(
 	}
 	responses, err := members.AskBeforeRecovery(ctx, cfg, logged)
 	if errors.Is(err, survey.ErrUndetermined) {
-		err = fmt.Errorf("%w while %w", refusal, err)
+		err = fmt.Errorf("%w while %w. Alternatively, stop all nodes and repeat this command", refusal, err)
 	}
 	return responses, err
 }

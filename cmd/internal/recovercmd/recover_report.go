@@ -92,7 +92,8 @@ func (r *recoverReport) nextSteps() (steps []string) {
 	if len(absent) > 0 {
 		steps = append(steps, fmt.Sprintf(
 			"Start %s with empty directories. Each joins and votes by itself, if it runs this release.",
-			strings.Join(absent, ", ")))
+			strings.Join(absent, ", ")),
+			"Never delete old files for that. A node that starts with them and reaches "+r.node.Name+" reports if it holds more updates.")
 	}
 	if len(absent) < len(g.Returning) {
 		steps = append(steps, "Leave the running voters as they are. They join by themselves, or report that they are fenced.")

@@ -73,7 +73,7 @@ func (h history) String() string {
 // explains what to do if h has no other node.
 func (h history) keep() string {
 	survivor := h[max(0, slices.IndexFunc(h, func(r *Report) bool { return !r.Witness }))].Name
-	return fmt.Sprintf("to keep this history, stop %s and run on its machine: arakoon cluster recover %[1]s --yes",
+	return fmt.Sprintf("to keep this history, stop all nodes, and run on the machine of %s: arakoon cluster recover %[1]s --yes",
 		survivor)
 }
 
@@ -196,6 +196,10 @@ func (c *Cluster) joinAdvice(survivor *clusterinfo.Membership) string {
 		return slices.Contains(absent, r.Name) && r.Response != nil && r.Response.Cluster != ""
 	})
 	next := "start " + list(absent) + " with empty directories, or with the files of an interrupted copy"
+	if len(survivor.Ancestors) > 0 && !survivor.Health.Forming {
+		next += ". If they have their old files and can reach " + survivor.Source + ", start them with those first, " +
+			"because they may hold more updates"
+	}
 	if len(occupied) > 0 {
 		next = fmt.Sprintf("%s %s other data. To keep the data of %s instead, %s",
 			list(occupied), pluralize(occupied, "holds", "hold"), survivor.Source, emptyAdvice(occupied))

@@ -79,8 +79,8 @@ func TestHistories_AreListedWithTheCommandThatKeepsEach(t *testing.T) {
 		want   []string
 	}{
 		"the longest log of a history survives": {[]event{stop(0, 6, 1), stop(1, 7, 1), stop(2, 9, 2), updated}, []string{
-			"of c ends at instance 9, and its last update was at 2026-03-01T14:00:00Z. .* stop c .* recover c --yes$",
-			"of a and b ends at instance 7. .* stop b .* recover b --yes$"}},
+			"of c ends at instance 9, and its last update was at 2026-03-01T14:00:00Z. .* machine of c: .* recover c --yes$",
+			"of a and b ends at instance 7. .* machine of b: .* recover b --yes$"}},
 		"a common prefix is listed once": {[]event{stop(0, 4, 0), stop(1, 7, 1), stop(2, 9, 2)},
 			[]string{"of a and c .* recover c", "of b .* recover b"}},
 		"a witness cannot survive": {[]event{stop(0, 8, 1), stop(1, 7, 1), stop(2, 6, 2), witness},
