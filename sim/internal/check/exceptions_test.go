@@ -188,7 +188,7 @@ func TestIgnoredOffer_IsAcceptedOnlyFromAFormerMasterThatExits(t *testing.T) {
 		s := newStage(stage.Options(3))
 		follower := inspect(s.Others(s.Boot())[0])
 		follower.noteOffer(follower.ClockFn(), ignored)
-		require.Equal(t, ignored, s.Found())
+		require.Equal(t, ignored, follower.checkIgnoredOffer(follower.ClockFn()), "it must exit in the same iteration")
 	})
 }
 

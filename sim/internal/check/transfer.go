@@ -28,7 +28,7 @@ type snapshotState struct {
 	logMustRestart bool
 	// wasMaster is true once the process has been master.
 	wasMaster bool
-	// ignored is the first offer that the process has ignored as a former master, or nil.
+	// ignored is the first offer that the process has ignored, or nil.
 	ignored *ignoredOffer
 }
 
@@ -88,15 +88,12 @@ func (n *node) afterMessage(now core.Time, env *core.Envelope) {
 	}
 }
 
-// noteOffer reports the result of checkOfferAccepted, or defers it if the process has been master.
+// noteOffer defers the result of checkOfferAccepted.
 //
-// A master that must exit first resigns and waits for its successor, and fetches no snapshot in the meantime. Its
-// status does not show this, so the check waits for the exit. checkFatalError then checks the reason for the exit.
+// A process that must exit fetches no snapshot. Its status does not show this, so the check waits for the exit, which
+// checkFatalError then checks. A master first waits for its successor, and any other node exits in the same iteration.
 func (n *node) noteOffer(now core.Time, ignored *oracle.Violation) {
-	switch {
-	case !n.snapshots.wasMaster:
-		n.W.Report(ignored)
-	case ignored != nil && n.snapshots.ignored == nil:
+	if ignored != nil && n.snapshots.ignored == nil {
 		n.snapshots.ignored = &ignoredOffer{violation: ignored, since: now, resumedAt: n.ResumedAt}
 	}
 }
@@ -114,7 +111,7 @@ func (n *node) checkIgnoredOffer(now core.Time) *oracle.Violation {
 	}
 	// The limit is at least twice the time for which a former master waits for its successor.
 	limit := max(n.Period(), n.DiskTimeout()) + time.Duration(n.IterationDelay())
-	if now.Sub(offer.since) <= limit {
+	if n.snapshots.wasMaster && now.Sub(offer.since) <= limit {
 		return nil
 	}
 	return offer.violation
