@@ -254,6 +254,7 @@ func TestArchiver_AMasterThatAConflictStopsGivesUpADestinationThatHangs(t *testi
 		n.start()
 	}
 	c.within(time.Minute, "a new history", func() bool { return len(c.names(verifiedPrefix)) == 2 })
+	c.write(1) // a branch without updates would yield, and the old master would not stop
 	c.within(time.Minute, "the hang", func() bool { return len(old.hanging) > 0 })
 	old.cut = false
 	c.within(time.Minute, "the stop", func() bool {
