@@ -1,6 +1,10 @@
 package check
 
 import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
@@ -67,6 +71,14 @@ var joiningCases = []oracle.Case{
 		n.Ledger.Incarnation = core.Incarnation{7}
 		return checkerOf(s.World).checkRecipient(entriesFor(n.Ledger.Incarnation, 1))
 	}},
+}
+
+func TestARemovedDiskIsAdmittedOnlyByANameThatWasAddedWithAFile(t *testing.T) {
+	require.True(t, admitsAnyDisk(false, &core.Member{Name: "n2"}))
+	require.False(t, admitsAnyDisk(true, &core.Member{Name: "n2"}))
+	require.False(t, admitsAnyDisk(false, nil))
+	require.False(t, admitsAnyDisk(false, &core.Member{Name: "n2", Joined: core.Incarnation{3}}))
+	require.False(t, admitsAnyDisk(false, &core.Member{Name: "n2", Incarnation: core.Incarnation{3}}))
 }
 
 var secondClusterCases = []oracle.Case{

@@ -21,9 +21,9 @@ type wrongDisk struct {
 
 // wrongDisks returns the wrong disks that are running under the node's name.
 func (n *node) wrongDisks() (disks []wrongDisk) {
-	if d := n.StandIn; d != nil {
+	if d := n.StandIn; d != nil && !slices.Contains(n.readmitted, d.Incarnation()) {
 		disks = append(disks, wrongDisk{d.Incarnation(), "the disk of a removed member", d.From})
-	} else if n.isAtUnknownAddress() {
+	} else if d == nil && n.isAtUnknownAddress() {
 		disks = append(disks, wrongDisk{n.Ledger.Incarnation, "an empty disk at an address that no operator has recorded", 1})
 	}
 	if s := n.W.Stranger; s != nil && s.Name == n.Name() && !s.IsMember {
@@ -50,7 +50,22 @@ func (c *Checker) checkRecipient(env *core.Envelope) *oracle.Violation {
 	if int(env.To) >= len(c.nodes) || oracle.LastDisclosed(env.Msg) == 0 {
 		return nil
 	}
-	return checkNoData(env, c.nodes[env.To].wrongDisks())
+	to := c.nodes[env.To]
+	if d := to.StandIn; d != nil && env.ToInc == d.Incarnation() {
+		g := to.Truth.Log
+		if admitsAnyDisk(c.w.Opts.EtcdFlags, g.InForce(min(env.Branch.Commit, g.Prefix)).Members.Find(to.Name())) {
+			to.readmitted = append(to.readmitted, env.ToInc)
+		}
+	}
+	return checkNoData(env, to.wrongDisks())
+}
+
+// admitsAnyDisk reports whether a node that lists a member as place may give data to a removed disk with that name.
+//
+// With a configuration file, adding a name admits any disk until the cluster has recorded one. A lagging node applies
+// that rule for longer than the others, and a disk that has copied its log is then a replaced disk of the new member.
+func admitsAnyDisk(etcdFlags bool, place *core.Member) bool {
+	return !etcdFlags && place != nil && place.Incarnation.IsZero() && place.Joined.IsZero()
 }
 
 func checkNoData(env *core.Envelope, disks []wrongDisk) *oracle.Violation {
