@@ -223,6 +223,27 @@ func TestFounding_TheFirstOfTwoWaitingSiblingsToGetAMajorityStopsTheOther(t *tes
 	c.update()
 }
 
+func TestFounding_TheFormerVotersCannotJoinTheSiblingThatHasKeptLess(t *testing.T) {
+	for _, behind := range []int{0, 1} {
+		c := bootstrapped(t, "a b c")
+		c.isolate(c.hosts[behind])
+		c.run(5 * testLease)
+		c.update()
+		c.run(testLease)
+		c.stopAll()
+		c.recoverOn(c.hosts[0], Recovery{})
+		c.recoverOn(c.hosts[1], Recovery{})
+		c.connectAll()
+		c.run(testLease)
+		require.Equal(t, []string{c.hosts[behind].name()}, c.yielded())
+
+		c.newDisk(c.hosts[2])
+		c.run(10 * testLease)
+		require.Equal(t, c.hosts[1-behind].node.Cluster(), c.hosts[2].node.Cluster())
+		c.update()
+	}
+}
+
 func TestFounding_ATieWithoutUpdatesSendsNoNotice(t *testing.T) {
 	c := recoveredTwice(t, Recovery{Alone: true}, Recovery{Alone: true})
 	c.cut = func(from, _ Seat, m Message) bool { return from == 0 && m.Kind() == KindIdentity }

@@ -119,8 +119,20 @@ func siblingClaim(env *Envelope, other *Genesis) claim {
 	return claim{updates: updates || !other.keptAllOf(m.Genesis), rank: 1}
 }
 
-// meetSibling compares this node's cluster with a sibling. Two siblings that have not served leave each other alone,
-// because only one of them can gain a majority.
+// keptLessThan reports whether this node is the survivor of a forming cluster, and the recovery of the sibling has kept
+// all of its data and more.
+//
+// That is the state after an operator has corrected a mistaken recovery, and has started its survivor again. The
+// former voters could join either cluster. If they chose this one, the sibling would yield with the only copy of
+// acknowledged updates (TLA+ model FOMUT_lesserstays).
+func (n *Node) keptLessThan(sibling *Genesis) bool {
+	own := n.identity.genesis
+	isSurvivor := n.Forming() && n.members.founder().Name == n.NameOf(n.cfg.Self)
+	return isSurvivor && sibling.keptAllOf(own) && !own.keptAllOf(sibling)
+}
+
+// meetSibling compares this node's cluster with a sibling. Unless one has kept less, two siblings that have not served
+// leave each other alone, because only one of them can gain a majority.
 //
 // If both must stop, the node responds with its own genesis, which stops the sibling too. It repeats that for each
 // response to its probes, but only for the sibling that has stopped it. The operator may keep that sibling's branch,
@@ -134,6 +146,9 @@ func (n *Node) meetSibling(env *Envelope, m *Identity) {
 	switch {
 	case n.Obsolete():
 		responds = responds && s.sibling == m.Genesis.Cluster
+	case own.rank == 0 && n.keptLessThan(m.Genesis):
+		n.becomeObsolete(yieldedID)
+		responds = false
 	case theirs.rank == 0, own.outranks(theirs):
 	case own.yieldsTo(theirs):
 		n.becomeObsolete(yieldedID)

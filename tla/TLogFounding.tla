@@ -12,7 +12,8 @@
 (*                                                                                               *)
 (* - Two siblings, which are successors of the same cluster, are compared like the histories of  *)
 (*   TLogHistories. A node without updates yields, and then sends nothing. If both nodes have    *)
-(*   updates, both stop. A sibling that is still forming stops nobody.                           *)
+(*   updates, both stop. A sibling that is still forming stops nobody, except the survivor of    *)
+(*   another forming sibling whose recovery has kept less.                                       *)
 (*                                                                                               *)
 (* - A stopped node sends its genesis only to the sibling that has stopped it, and only until it *)
 (*   restarts. It therefore cannot stop the cluster that the operator recovers next.             *)
@@ -311,13 +312,22 @@ HoldsUpdates(n, j) ==
   \/ stage[n] = Updated
   \/ stage[n] = Served /\ KeptMore(cluster[n], j) /\ ~Has("kept-updates-ignored")
 
+\* Node n is the survivor of a forming cluster, and the sibling j has kept all of its data and more
+\* (keptLessThan). The former voters could otherwise join n, and j would then yield to it.
+KeptLess(n, j) ==
+  /\ n = Survivor(cluster[n])
+  /\ stage[n] = Waiting
+  /\ KeptMore(j, cluster[n])
+  /\ ~KeptMore(cluster[n], j)
+
 \* The mark of node n after that comparison. If both nodes have served and neither holds updates, n
 \* must yield instead of sending notices. It may merely lag, and its notices would then stop the
 \* nodes that hold the updates of its own cluster.
 Compared(n, m) ==
   LET own == HoldsUpdates(n, cluster[m]) /\ ~Has("updates-yield")
       theirs == HoldsUpdates(m, cluster[n])
-  IN IF stage[m] = Waiting /\ ~Has("waiting-sibling-stops") THEN "running"
+  IN IF KeptLess(n, cluster[m]) /\ ~Has("lesser-survivor-stays") THEN "yielded"
+     ELSE IF stage[m] = Waiting /\ ~Has("waiting-sibling-stops") THEN "running"
      ELSE IF Has("quiet-sibling-stops") THEN "conflict"
      ELSE IF own THEN (IF theirs THEN "conflict" ELSE "running")
      ELSE IF Has("tie-stops") /\ stage[n] = Served /\ ~theirs THEN "conflict"
@@ -413,9 +423,10 @@ MasterlessStop ==
 StopIsMutual == Settled => \A n \in Node : sibling[n] \notin Serving \ {Old}
 
 \* A node stops only after its cluster was recovered or outlived, or after a sibling has ended its
-\* wait. A waiting successor therefore stops no sibling.
+\* wait. A waiting successor therefore stops no sibling, except a survivor that has kept less.
 NoFalseStop ==
   \A n \in Stopped :
+    \/ \E k \in Successors : Siblings(cluster[n], k) /\ KeptLess(n, k)
     \/ \E k \in Successors : IsAncestor(cluster[n], k)
     \/ cluster[n] \in outlived
     \/ \E k \in formed : Siblings(cluster[n], k)
@@ -434,7 +445,13 @@ UpdatesNeverYield == \A n \in Node : mark[n] = "yielded" => stage[n] # Updated
 KeptUpdatesPrevail ==
   \A n \in Node : mark[n] = "yielded" =>
     \/ cluster[n] \in outlived /\ ~OldLacks(cluster[n])
+    \/ \E k \in Successors : Siblings(cluster[n], k) /\ KeptLess(n, k)
     \/ \E k \in formed : Siblings(cluster[n], k) /\ (stage[n] = Waiting \/ ~KeptMore(cluster[n], k))
+
+\* Once the nodes have exchanged messages, an empty node cannot join a survivor that has kept less than
+\* a running sibling.
+LesserSurvivorStops ==
+  Settled => \A n, m \in Node \ Stopped : ~(MeetsSibling(n, m) /\ KeptLess(n, cluster[m]))
 
 \* No successor has proposed an update, or has kept one that the old master lacks.
 AllQuiet == updated = {} /\ \A k \in Successors : ~OldLacks(k)
@@ -499,7 +516,7 @@ NeverLaggingYields == \A n \in Node : mark[n] = "yielded" => updated # {cluster[
 
 \* Violated when a waiting successor yields to a sibling that lacks updates that it has kept.
 NeverYieldsKeptUpdates ==
-  \A n \in Node : mark[n] = "yielded" => \E k \in formed : Siblings(cluster[n], k) /\ ~KeptMore(cluster[n], k)
+  \A n \in Node : mark[n] = "yielded" => \E k \in Successors : Siblings(cluster[n], k) /\ ~KeptMore(cluster[n], k)
 
 \* Violated when a mistaken recovery yields, but has first fenced so many members without a master
 \* that the old cluster has lost its majority.

@@ -105,7 +105,7 @@ var waitTexts = map[replica.WaitReason]string{
 		"nothing and keeps its files. Next: run arakoon status, which lists the histories and the command that " +
 		"keeps each one",
 	replica.WaitYielded: "this node has stopped, because its history conflicts with another one that continues. Its log " +
-		"holds no update since the two parted. It serves nothing and keeps its files. Next: run arakoon status. If the " +
+		"holds no update of its own since the two parted. It serves nothing and keeps its files. Next: run arakoon status. If the " +
 		"other history has lost its majority, run arakoon cluster recover on one of the nodes that have not stopped. " +
 		"Once it has a master, stop this node, move its directories to a safe place, and start it with empty ones. " + StopFirst,
 	replica.WaitObsoleteComparing: "this node is fenced, because its cluster was recovered as {successor}: it joins " +

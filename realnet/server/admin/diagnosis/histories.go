@@ -113,7 +113,10 @@ func yieldedHistories(c *Cluster) (all []Finding) {
 			next = "first give the other history a master, with arakoon cluster recover on one of its nodes if it has " +
 				"lost its majority. Then " + emptyAdvice(h.names())
 		}
-		summary := h.String() + ". It has yielded to another history, because it holds no update since the two parted"
+		summary := h.String() + ". It has yielded to another history, because it has acknowledged no update since the two parted"
+		if len(h[0].Response.Ancestors) > 0 {
+			summary += ". Its recovery may have kept earlier updates that the other history lacks"
+		}
 		all = append(all, Finding{Warning, summary, next, h.names()})
 	}
 	return all
@@ -199,6 +202,9 @@ func (c *Cluster) joinAdvice(survivor *clusterinfo.Membership) string {
 	if len(survivor.Ancestors) > 0 && !survivor.Health.Forming {
 		next += ". If they have their old files and can reach " + survivor.Source + ", start them with those first, " +
 			"because they may hold more updates"
+	} else {
+		next += ". If they already serve without " + survivor.Source + ", as after going back to etcd, leave them " +
+			"unchanged and stop " + survivor.Source + " for good"
 	}
 	if len(occupied) > 0 {
 		next = fmt.Sprintf("%s %s other data. To keep the data of %s instead, %s",
