@@ -41,6 +41,9 @@ func (l *liveness) awaitsArchive() bool {
 		c.through = w.Truth.Serving.Acknowledged
 		c.deadline = max(w.Now, d.LateUntil) + archiveBound*longestDiskTimeout(w) + int64(c.through)*int64(w.Opts.Lease)/20
 	}
+	if h := l.checker.archive.Newest(); h != nil {
+		w.Disaster.ReclaimArchive(h.Cluster)
+	}
 	lacks, required := l.archiveLacks()
 	if required && lacks == "" && c.at == 0 {
 		w.TraceCluster(trace.World, -1, "the archive has caught up")

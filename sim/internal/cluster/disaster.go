@@ -33,6 +33,7 @@ type Disaster struct {
 	strandedAt int64
 	// soleImage is the disk of the only voter of its branch, or nil if the run has not had such a voter.
 	soleImage *Image
+	reclaim   *Request // latest request of ReclaimArchive, or nil
 }
 
 // disasterPhase is the progress of a disaster. It advances in the order of the constants and then

@@ -494,6 +494,21 @@ func (w *World) isAbandoned(t *Truth) bool {
 	return !t.SameCluster(w.Truth) && w.Truth.Log.Genesis.Ancestor(t.Log.Genesis.Cluster) == nil
 }
 
+// ReclaimArchive lets the operator run "arakoon backup init" if the newest timeline belongs to a recovered cluster that
+// has been given up, and the master reports that. writer is the cluster that has started that timeline.
+func (d *Disaster) ReclaimArchive(writer core.Incarnation) {
+	w := d.w
+	wrote := func(t *Truth) bool { return t != w.Truth && t.Log.Genesis.Cluster == writer && w.isAbandoned(t) }
+	pending := d.reclaim != nil && d.reclaim.Outcome == Pending
+	if pending || w.Truth.Leases.Holder == core.NoSeat || !slices.ContainsFunc(w.Truths, wrote) {
+		return
+	}
+	if master := w.Nodes[w.Truth.Leases.Holder]; master.Status().Archive.State == core.ArchiveBlocked {
+		w.Line(trace.Fault, master.Id(), "is told to take the archive over again")
+		d.reclaim = w.SendAdmin(master, func(r *replica.Replica, _ core.Time, tag any) { r.InitArchive(tag) }, nil)
+	}
+}
+
 // reportsUnmerged reports whether the node needs a wipe and gives that as its reason for waiting. It does not
 // rely on the node's incident, which an operator may have acknowledged.
 func (n *Node) reportsUnmerged() bool {
