@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -116,4 +117,19 @@ func TestAMemberThatReturnsToTheDiskOfItsSingleNodeClusterStopsAlone(t *testing.
 	require.Contains(t, members[1].etcdctl("get", "key"), "new")
 	members[1].etcdctl("put", "key", "newer")
 	members[1].waitOutput("It has yielded", "status")
+}
+
+func TestStatusWithAPasswordNoticesAnEndpointOfAnotherCluster(t *testing.T) {
+	var endpoints []string
+	for range 2 {
+		m := newMembers(t, 1, "http", "http")[0]
+		start(m)
+		m.etcdctl("user", "add", "root:secret")
+		m.etcdctl("user", "grant-role", "root", "root")
+		m.etcdctl("auth", "enable")
+		require.Contains(t, m.arakoon("status", "--user", "root:secret"), "healthy")
+		endpoints = append(endpoints, m.clients)
+	}
+	_, err := harness.Output("", harness.Binary(t), "status", "--user", "root:secret", "--endpoints", strings.Join(endpoints, ","))
+	require.ErrorContains(t, err, "two different clusters")
 }

@@ -66,6 +66,19 @@ func TestTLSForClientsOnlyWorksWithASharedServerCertificate(t *testing.T) {
 	all[0].moveMaster("m1")
 }
 
+func TestStatusNeedsOnlyOneEndpointIfEachHostHasItsOwnCertificate(t *testing.T) {
+	ca := certificate(t, "", "ca", "")
+	all := newMembers(t, 2, "https", "http")
+	all[0].clients = strings.Replace(all[0].clients, "127.0.0.1", "localhost", 1)
+	all[0].set("ADVERTISE_CLIENT_URLS=" + all[0].clients)
+	all[0].setCertificate("", certificateFor(t, ca, "first", "serverAuth", "DNS:localhost"))
+	all[1].setCertificate("", certificate(t, ca, "second", "serverAuth"))
+	for _, m := range all {
+		m.launch()
+	}
+	all[0].waitOutput("The cluster is healthy", "status", "--tls-ca-cert", ca+".crt")
+}
+
 func TestTLSForPeersOnlyWorks(t *testing.T) {
 	ca := certificate(t, "", "ca", "")
 	all := newMembers(t, 2, "http", "https")

@@ -97,15 +97,28 @@ func ClientConfig(a *term.App) (*config.Config, error) {
 	if err != nil || cfg.ClusterID != "" && len(cfg.Endpoints) == 0 {
 		return cfg, err
 	}
-	return cfg, WithClientFor(a, cfg, func(c *client.Client, cfg *config.Config) error { return discover(a, c, cfg) })
+	// A login is valid in one cluster, so the endpoints of another one refuse to identify themselves. They do respond to
+	// a caller that knows their cluster ID. A report on one of two clusters could otherwise hide that they are split.
+	if cfg.Login != nil && cfg.ClusterID == "" && len(cfg.Endpoints) > 1 {
+		first := *cfg
+		if err := discover(a, &first); err != nil {
+			return cfg, err
+		}
+		cfg.ClusterID = first.ClusterID
+	}
+	return cfg, discover(a, cfg)
 }
 
 // discoverTimeout limits the wait for an endpoint in commands that report unreachable nodes instead
 // of waiting for them. It exceeds the time after which the client returns client.ErrNoClusterID.
 const discoverTimeout = 2 * client.DefaultStallTimeout
 
-// discover replaces the endpoints in cfg with the cluster ID and the nodes that c finds.
-func discover(a *term.App, c *client.Client, cfg *config.Config) error {
+// discover replaces the endpoints in cfg with the cluster ID and the nodes that they report.
+func discover(a *term.App, cfg *config.Config) error {
+	return WithClientFor(a, cfg, func(c *client.Client, cfg *config.Config) error { return discoverWith(a, c, cfg) })
+}
+
+func discoverWith(a *term.App, c *client.Client, cfg *config.Config) error {
 	ctx, cancel := context.WithTimeout(cmp.Or(a.Ctx, context.Background()), min(a.Flags.Timeout, discoverTimeout))
 	defer cancel()
 	id, nodes, err := c.Admin().Discover(ctx)
@@ -122,6 +135,9 @@ func discover(a *term.App, c *client.Client, cfg *config.Config) error {
 	for _, n := range nodes {
 		if host, port, ok := splitEndpoint(n.Addresses[0]); ok {
 			cfg.Nodes = append(cfg.Nodes, config.Node{Name: n.Name, IPs: []string{host}, ClientPort: port})
+			if len(cfg.TLS.Hosts) > 0 { // a verified node has listed this host, and each member may have its own certificate
+				cfg.TLS.Hosts = append(slices.Clip(cfg.TLS.Hosts), host)
+			}
 		}
 	}
 	return nil

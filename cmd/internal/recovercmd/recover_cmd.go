@@ -305,7 +305,8 @@ func askMembers(
 	}
 	responses, err := members.AskBeforeRecovery(ctx, cfg, logged)
 	if errors.Is(err, survey.ErrUndetermined) {
-		err = fmt.Errorf("%w while %w. Alternatively, stop all nodes and repeat this command", refusal, err)
+		err = fmt.Errorf("%w while %w. That node may belong to a majority that serves, so pass --tls-ca-cert, --tls-cert and "+
+			"--user if it requires them. Only if arakoon status shows no master, stop all nodes and repeat this command", refusal, err)
 	}
 	return responses, err
 }
