@@ -187,12 +187,24 @@ func (n *Node) onMismatch(f Feed) {
 // from a node that those changes have removed. Such a node would otherwise stop every empty node that joins.
 // A true conflict takes effect after the catch-up, or never if every node that has the changes has stopped.
 func (n *Node) stopForConflict(mark MemberID, peers SeatSet) {
-	lacksChanges := n.identity.genesis == nil || n.learner.commit == 0 || n.members.Epoch < n.members.newestEpoch
+	lacksChanges := n.identity.genesis == nil || n.learner.commit == 0 || n.lacksEpochUnknownTo(peers)
 	if n.identity.member == 0 && lacksChanges && !n.Obsolete() {
 		return
 	}
 	n.becomeObsolete(mark)
 	n.branch.conflicting |= peers
+}
+
+// lacksEpochUnknownTo reports whether this node lacks the newest epoch, and none of the given peers has reported
+// that epoch. A peer that has reported it and now conflicts was rolled back. This node would otherwise wait for ever
+// for changes that no log holds.
+func (n *Node) lacksEpochUnknownTo(peers SeatSet) bool {
+	for seat, p := range n.learner.peers {
+		if peers.Has(Seat(seat)) && p.epoch == n.members.newestEpoch {
+			return false
+		}
+	}
+	return n.members.Epoch < n.members.newestEpoch
 }
 
 // onConflictNotice handles a member's report that it has stopped because of a conflict.

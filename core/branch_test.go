@@ -238,6 +238,31 @@ func TestBranch_AReplacedDiskStopsNoMember(t *testing.T) {
 	}
 }
 
+func TestBranch_ALaggingLearnerBelievesOnlyAPeerThatHasReportedTheNewestVoters(t *testing.T) {
+	c := bootstrapped(t, "a b c")
+	learner := c.boot("d", "a b c d")
+	c.must(MemberOpAddLearner, "d", "")
+	c.run(2 * testLease)
+	c.isolate(learner)
+	probeFrom := func(h *host) Envelope {
+		env := h.node.Address(h.node.SeatOf("d"), &Probe{})
+		env.From = learner.node.SeatOf(h.name())
+		env.To = learner.cfg.Self
+		env.ToInc = learner.cfg.Incarnation
+		return env
+	}
+	newer := probeFrom(c.hosts[0])
+	newer.Epoch = newer.Branch.Commit + 100
+	c.step(learner, Deliver{newer})
+
+	for _, h := range []*host{c.hosts[1], c.hosts[0]} {
+		conflicting := probeFrom(h)
+		conflicting.Branch.Sum++
+		c.step(learner, Deliver{conflicting})
+		require.Equal(t, h == c.hosts[0], learner.node.Obsolete(), h.name())
+	}
+}
+
 func TestBranch_AMemberThatHasMissedARemovalDoesNotStopTheCluster(t *testing.T) {
 	c := bootstrapped(t, "a b c d e")
 	f := c.followers()

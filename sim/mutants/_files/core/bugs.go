@@ -110,6 +110,7 @@ var (
 	BugFencedNodeNotifies     = bug("fenced-node-notifies", "scenario mistaken-fence", "only-quiet-yields", "a node that a recovery without updates has fenced stops the other members")
 	BugYieldedNodeProbes      = bug("yielded-node-probes", "scenario mistaken-recovery", "only-quiet-yields", "a node keeps probing its peers after it has yielded")
 	BugSiblingIgnored         = bug("sibling-ignored", "test TestFounding_OfTwoSiblingsOnlyOneWithoutUpdatesYields", "", "two clusters that were recovered from the same one keep serving after they have met")
+	BugLesserSurvivorStays    = bug("lesser-survivor-stays", "test TestFounding_TheFormerVotersCannotJoinTheSiblingThatHasKeptLess", "", "the survivor of a recovery keeps waiting beside a sibling that has kept more")
 	BugCampaignsBehind        = bug("campaigns-behind", "scenario distant-voter", "", "a starting voter campaigns without the entries that its peers have reported")
 	BugOldMemberNotFenced     = bug("old-member-not-fenced", "scenario old-majority", "", "a member of a replaced cluster ignores the news of the recovery")
 	BugFencingNotDurable      = bug("fencing-not-durable", "test TestRecovery_OldMembersBecomeObsoleteDurablyAndNotifyTheirPeers", "", "a fenced node votes again after a restart")
