@@ -93,7 +93,7 @@ var (
 	BugCallInAnyBallot       = bug("call-in-any-ballot", "seed 280000000000487", "refusal-is-final", "a master executes a delayed copy of a call that an earlier master has refused")
 	BugRefusedCallRepeated   = bug("refused-call-repeated", "seed 280000000000060", "refusal-is-final", "a master executes a duplicate of a call that it has refused")
 	BugRefusalLeavesProposal = bug("refusal-leaves-proposal", "test TestMembers_ARefusalVoidsTheProposalOfAnEarlierMaster", "", "a master refuses a request that an earlier master has proposed, without voiding that proposal")
-	BugSelfRemovalEarly      = bug("self-removal-early", "seed 280000000000047", "one-configuration", "a node reports its own removal before the new voters have chosen an entry")
+	BugSelfRemovalEarly      = bug("self-removal-early", "seed 280000000000372", "one-configuration", "a node reports its own removal before the new voters have chosen an entry")
 
 	// Rolled-back majorities and recovered clusters.
 	BugHistoriesNotCompared   = bug("histories-not-compared", "scenario abandoned-shorter", "", "a node accepts entries without comparing the sender's history with its own")
