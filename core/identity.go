@@ -26,6 +26,8 @@ type identity struct {
 	electionQuorum Quorum
 	// joins is set if the node started with an existing state machine but no log.
 	joins bool
+	// startedEmpty is set if this process has received the genesis from a peer.
+	startedEmpty bool
 	// forbidden is set if the node needs the input AllowBootstrap and has not received it.
 	forbidden bool
 	// foundOldCluster is set if a peer has sent a genesis that ErrOldCluster refuses, until the node
@@ -361,6 +363,7 @@ func (n *Node) adopt(g *Genesis, adopted SeatSet) {
 		adopted = adopted.With(v.Seat)
 	}
 	n.identity.foundOldCluster = false
+	n.identity.startedEmpty = true
 	n.members.removal = removalNotice{} // the node may have been refused before its name was added again
 	n.trace(Event{Action: ActAdopt})
 	n.keepGenesis(g, adopted)

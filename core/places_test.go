@@ -249,6 +249,28 @@ func TestPlaces_AnEmptyNodeThatWasRefusedDoesNotExitOnceItHasJoinedAnOlderCluste
 	require.False(t, h.node.RemovedForGood())
 }
 
+func TestPlaces_AnEmptyNodeDoesNotExitWithTheOldLogOfAnOutdatedPeer(t *testing.T) {
+	c := newClusterOf(t, RuleMajority, nil)
+	for _, name := range []string{"a", "b", "c", "d", "e"} {
+		h := c.boot(name, "a b c d e")
+		h.cfg.MaxVersion = placesSince - 1
+		c.start(h)
+	}
+	c.update()
+	outdated, h := c.followers()[0], c.followers()[1]
+	outdated.down = true
+	c.must(MemberOpRemove, h.name(), "")
+	c.update()
+	c.isolate(outdated, h)
+	c.start(outdated)
+	c.newDisk(h)
+	c.until("the genesis", 5*testLease, func() bool { return !h.node.Cluster().IsZero() })
+	c.isolate(outdated)
+	c.run(10 * testLease)
+	require.True(t, h.node.NotifiedOfRemoval())
+	require.False(t, h.node.RemovedForGood())
+}
+
 func TestMove_IsNotUndoneByTheFormerAddress(t *testing.T) {
 	for role, pick := range map[string]func(*cluster) *host{
 		"master":   (*cluster).elect,

@@ -203,9 +203,11 @@ const maxRemovalGrace = 2 * time.Second
 // RemovedForGood reports whether this node's disk has been removed, so that its process may exit.
 //
 // A node whose log has never recorded its disk keeps running. It may be a new member with a reused name, which only
-// an outdated peer refuses. Before protocol version 9 the log cannot show this, and the grace period must suffice.
+// an outdated peer refuses. A log from before protocol version 9 cannot show this. A node that has started empty is then
+// taken for a new member until a master has responded to it, because any outdated node may have given it that log.
 func (n *Node) RemovedForGood() bool {
-	wasMember := n.members.heldID != 0 || n.identity.genesis != nil && !n.guardsPlaces()
+	isNew := n.identity.startedEmpty && n.lease.seenMasterUntil == 0
+	wasMember := n.members.heldID != 0 || n.identity.genesis != nil && !n.guardsPlaces() && !isNew
 	grace := min(2*n.cfg.LeasePeriod, maxRemovalGrace)
 	return wasMember && n.NotifiedOfRemoval() && n.now >= n.members.removal.since.Add(grace)
 }
