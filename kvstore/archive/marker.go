@@ -78,6 +78,9 @@ func claimMarker(b Bucket, g *core.Genesis, fresh core.Incarnation, requested bo
 	m, err := readIntactMarker(b)
 	if errors.Is(err, ErrNotFound) {
 		m = &Marker{ID: fresh, ClusterID: g.ClusterID, Cluster: g.Cluster}
+		if len(g.Ancestors) > 0 { // the recovery may be given up, and the original cluster must then be able to use the archive
+			m.Cluster = g.Ancestors[0].Cluster
+		}
 		err = createMarker(b, g, m, requested)
 	}
 	if err != nil {

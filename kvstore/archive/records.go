@@ -51,7 +51,7 @@ func (p Position) After(v core.Value) Position {
 type Marker struct {
 	ID        core.Incarnation // random
 	ClusterID string
-	Cluster   core.Incarnation // cluster that created the archive
+	Cluster   core.Incarnation // cluster that created the archive, or the first one from which that cluster descends
 }
 
 // Encode returns the contents of the object MarkerName.
