@@ -153,7 +153,7 @@ func (l *Link) add(id choice.Identity, env *core.Envelope) {
 // SmallMTU is the maximum frame size in bytes on a link with an MTU fault. It is large enough for
 // all messages except those that carry values, entries or snapshots. The lineage is not counted,
 // because it makes every message grow with each election.
-const SmallMTU = 300
+const SmallMTU = 350
 
 // flush sends the frame under construction in a lane. It may corrupt or duplicate the frame, or
 // reset the connection afterwards.
