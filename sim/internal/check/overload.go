@@ -40,6 +40,8 @@ type overloadState struct {
 type startState struct {
 	caughtUp bool
 	until    int64 // last simulated time at which caughtUp was false
+	// keptUp is true once the process has been level with a master. Until then it measures its lag against the commit index.
+	keptUp bool
 }
 
 func (s *startState) observe(now int64, fresh bool) {
@@ -99,6 +101,7 @@ func (c *Checker) observeOverload() {
 	s.byMaster.extend(s.master.Replica.Reads().Applied(), w.Now)
 	for _, n := range c.nodes {
 		if n.IsRunning() {
+			n.start.keptUp = n.start.keptUp || !n.Status().Behind
 			n.observePromise()
 			n.checkDelays()
 		}
@@ -193,7 +196,7 @@ func (n *node) checkOverloadError(r *cluster.Request, err error) {
 	w, s := n.W, &n.checker.overload
 	if errors.Is(err, replica.ErrBehind) {
 		lag := s.chosen.lag(n, w.Now)
-		if s.stableSince(w.Now - int64(lag)) {
+		if s.stableSince(w.Now-int64(lag)) && n.start.keptUp {
 			lag = s.published.lag(n, w.Now) // an update that delays all nodes alike is no reason
 		}
 		onFastClock := choice.MulDiv(int64(lag), choice.Million+w.ClockError(), choice.Million)
