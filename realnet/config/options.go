@@ -31,6 +31,8 @@ type Settings struct {
 	ExplicitBootstrap  bool
 	InitialAdmin       string
 	ReadOnly           bool
+	// MaxProtocolVersion is the protocol version at which an operator holds the cluster, or 0 if it is not held.
+	MaxProtocolVersion uint8
 
 	LeasePeriod time.Duration
 	LeaseReads  bool
@@ -138,6 +140,9 @@ func optionsOf(c *Settings, n *NodeSettings) []Option {
 				"Until then the nodes execute no requests, so nobody else can claim a new cluster. Requires " +
 				"`tls_service_validate_peer`. It has no effect on a cluster that has users. Must be the same on " +
 				"every node. `arakoon init` sets it to `admin`."},
+		{Section: SectionGlobal, Key: "max_protocol_version", Type: TypeInt, Extension: true,
+			Range: Range{int64(core.Version) - 1, int64(core.Version)}, field: &c.MaxProtocolVersion,
+			Description: "Holds the cluster at this protocol version, so that an upgrade can be undone."},
 		{Section: SectionGlobal, Key: "lease_period", Type: TypeInt,
 			Default: "10, or 750 ms if any node has an `etcd_port`",
 			Range:   Range{1, int64(core.MaxLease / time.Second)},
