@@ -229,7 +229,7 @@ func (n *node) checkFetchTarget(now core.Time, out *replica.Output) (found *orac
 
 func (n *node) checkFetch(to core.Seat, st *replica.Status) *oracle.Violation {
 	again := n.snapshots.source.CheckFetch(n.Seat, to, st, n.Voters().Len())
-	return n.W.Unless(again, exception.RepairTransfer, st.Repair.Damaged())
+	return n.W.Unless(again, exception.RepairTransfer, st.Repair.Damaged() || n.Damaged)
 }
 
 // dropUnsyncedReminder stops the checks from expecting the node to remember a detected disk
