@@ -21,6 +21,7 @@
 //	server.go, roles.go  the options that depend on each other
 //	addresses.go         the options for listening and advertising
 //	backup.go            the options of continuous backup
+//	variables.go         the same options as environment variables, for a node with etcd's flags
 //	tls.go, dial.go      the TLS options, and dialers that use them
 //	lint.go, nearest.go  warnings, with "did you mean" suggestions
 //	edit.go              editing a file while preserving its layout

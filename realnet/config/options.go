@@ -18,6 +18,8 @@ import (
 //     defaults filled in. A command that needs a default calls SetDefaults, because Load does not. If
 //     the option may be set to 0, the field is then Off, which is negative.
 //  4. Run "go test ./realnet/config -rewrite" to update docs/reference/configuration.md.
+//
+// An option with a field also gets an environment variable. If a flag of etcd sets it, list it in variables.go.
 
 // Settings holds the values of the options that apply to the whole cluster. The table in optionsOf
 // documents each field.

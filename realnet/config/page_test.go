@@ -84,6 +84,11 @@ If the file is invalid, the node prints the file, line, cause and next step, and
 status is the same as in the OCaml Arakoon: 2 for a syntax error, and 66 for missing or invalid
 settings.
 
+## Environment variables
+
+A node that is [started with etcd's flags](../guides/etcd-binary.md#set-other-options) reads no such file. It takes
+options from variables such as ~ARAKOON_OPTION_BACKUP_DESTINATION~, which other nodes ignore.
+
 ## Options
 
 The server accepts the **ignored** options for compatibility, but always behaves as their tables state. It logs a warning

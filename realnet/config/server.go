@@ -24,9 +24,17 @@ func (l *loader) serverConfig() (*Config, error) {
 	for i := range cfg.Nodes {
 		l.node(&cfg.Nodes[i], global)
 	}
+	// Clients of etcd expect a failover of about a second. A file of the OCaml Arakoon has no
+	// etcd_port, and keeps the period that it has always had.
+	if cfg.servesEtcd() {
+		cfg.LeasePeriod = core.FastLease
+	}
 	l.timing(cfg, global)
 	l.backup(cfg, global)
-	l.checkGlobal(cfg, global)
+	l.checkGlobal(global)
+	for _, n := range cfg.Nodes {
+		l.checkNodeChoices(l.file.Section(n.Name))
+	}
 	l.tls(cfg, global)
 	l.initialAdmin(cfg, global)
 	l.roles(cfg, global)
@@ -85,11 +93,7 @@ func (l *loader) global() (*Config, *Section) {
 			fmt.Sprintf("colocated = true, but cluster_id = %s cannot name files and a service", cfg.ClusterID),
 			"use "+ColocatedIDRule)
 	}
-	l.readFields(SectionGlobal, global, &cfg.Settings, new(NodeSettings), true)
-	if cfg.ClusterIncarnation != "" && !incarnation.MatchString(cfg.ClusterIncarnation) {
-		l.fail(l.line(global, "cluster_incarnation"), ExitConfig, fmt.Sprintf("cluster_incarnation = %s: must be 8 lower-case hexadecimal digits", cfg.ClusterIncarnation),
-			"copy the line that arakoon status prints, or remove this line until the cluster has been bootstrapped")
-	}
+	l.clientFields(cfg, global)
 	cfg.ClientHosts = l.clientHosts(global)
 	names := l.list(global, "cluster")
 	if len(names) == 0 {
@@ -117,6 +121,15 @@ func (l *loader) global() (*Config, *Section) {
 	return cfg, global
 }
 
+// clientFields reads the fields that clients need too.
+func (l *loader) clientFields(cfg *Config, global *Section) {
+	l.readFields(SectionGlobal, global, &cfg.Settings, new(NodeSettings), true)
+	if cfg.ClusterIncarnation != "" && !incarnation.MatchString(cfg.ClusterIncarnation) {
+		l.fail(l.line(global, "cluster_incarnation"), ExitConfig, fmt.Sprintf("cluster_incarnation = %s: must be 8 lower-case hexadecimal digits", cfg.ClusterIncarnation),
+			"copy the line that arakoon status prints, or remove this line until the cluster has been bootstrapped")
+	}
+}
+
 // maxValueBytes reads the maximum size of a value. The option can only lower the built-in limit,
 // because every node must be able to apply any update that another node has accepted.
 func (l *loader) maxValueBytes(global *Section) int {
@@ -129,13 +142,8 @@ func (l *loader) maxValueBytes(global *Section) int {
 }
 
 // timing reads the lease period, and compares it with the disk timeout. lease_period_ms overrides
-// lease_period. The nodes must have been read, because the default period depends on them.
+// lease_period.
 func (l *loader) timing(cfg *Config, global *Section) {
-	// Clients of etcd expect a failover of about a second. A file of the OCaml Arakoon has no
-	// etcd_port, and keeps the period that it has always had.
-	if cfg.servesEtcd() {
-		cfg.LeasePeriod = core.FastLease
-	}
 	if e, ok := global.Lookup("lease_period"); ok {
 		// Reject units such as "ms" or "m", which would otherwise be ignored so that the number is
 		// read as seconds. A fraction of a second gets the same advice.
@@ -226,9 +234,13 @@ func (l *loader) node(n *Node, global *Section) {
 	n.LogLevel = l.level(s, "log_level")
 	l.sinks(n, s)
 	l.componentLevels(n, s)
-	n.CrashLogs = l.list(s, "crash_log_sinks")
-	if len(n.CrashLogs) == 0 {
-		n.CrashLogs = []string{filepath.Join(n.LogDir, n.Name)}
+	n.CrashLogs = []string{filepath.Join(n.LogDir, n.Name)}
+	l.crashLogs(n, s)
+}
+
+func (l *loader) crashLogs(n *Node, s *Section) {
+	if paths := l.list(s, "crash_log_sinks"); len(paths) > 0 {
+		n.CrashLogs = paths
 	}
 }
 
@@ -339,9 +351,8 @@ func (n *Node) machines(ip string) []string {
 // onEveryMachine reports whether ip is a loopback or wildcard address.
 func onEveryMachine(ip string) bool { return address.Loopback(ip) || address.Wildcard(ip) }
 
-// checkGlobal rejects the invalid settings that the OCaml Arakoon also rejects, first in [global]
-// and then in each node's section.
-func (l *loader) checkGlobal(cfg *Config, global *Section) {
+// checkGlobal rejects the invalid settings in [global] that the OCaml Arakoon also rejects.
+func (l *loader) checkGlobal(global *Section) {
 	master := l.string(global, "master")
 	voters := l.list(global, "cluster")
 	if master != "" && !slices.Contains(voters, master) {
@@ -355,9 +366,6 @@ func (l *loader) checkGlobal(cfg *Config, global *Section) {
 		if err == nil && (q < 1 || q > int64(len(voters))) {
 			l.fail(e.Line, ExitConfig, fmt.Sprintf("fixed quorum should be 1 <= %d <= %d", q, len(voters)), "remove it: the quorum is always a majority")
 		}
-	}
-	for _, n := range cfg.Nodes {
-		l.checkNodeChoices(l.file.Section(n.Name))
 	}
 }
 

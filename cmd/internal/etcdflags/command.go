@@ -28,10 +28,15 @@ func Command(a *term.App) *cobra.Command {
 		Short: "Run a node with the flags of etcd",
 		Long: `Run a node with the flags and ETCD_* variables of etcd 3.5 to 3.7. The binary does
 the same when it is named etcd. docs/reference/etcd-flags.md lists which flags are
-mapped, ignored or refused. The global flags of arakoon do not apply.`,
+mapped, ignored or refused. The global flags of arakoon and their variables do not apply.
+
+Variables such as ARAKOON_OPTION_BACKUP_DESTINATION set the options of
+docs/reference/configuration.md for which etcd has no flag.`,
 		Example: `  arakoon etcd --data-dir data --listen-client-urls http://127.0.0.1:2379
   arakoon status --endpoints http://127.0.0.1:2379`,
 		DisableFlagParsing: true, // etcd also accepts long flags with one dash
+		// This replaces the check of the global flags, which ARAKOON_CLUSTER could otherwise make fail.
+		PersistentPreRun: func(*cobra.Command, []string) {},
 		RunE: func(c *cobra.Command, args []string) error {
 			a.EtcdFlags = true
 			s, err := parse(args, os.Environ())

@@ -19,6 +19,7 @@ import (
 type settings struct {
 	flags      *flag.FlagSet
 	lists      map[string][]string // the elements of each list in a configuration file
+	environ    []string            // the environment, for the variables with config.VariablePrefix
 	selfSigned []selfSigned        // certificates that must be created
 	directory  startup.Directory   // set by prepare
 	warnings   []string
@@ -44,9 +45,11 @@ func newSettings() *settings {
 }
 
 // parse reads a command line and an environment. The command line takes precedence, and a configuration file
-// replaces both. The error is flag.ErrHelp if the command line asks for help.
+// replaces both, except for the variables with config.VariablePrefix.
+// The error is flag.ErrHelp if the command line asks for help.
 func parse(args, environ []string) (*settings, error) {
 	s := newSettings()
+	s.environ = environ
 	s.readEnvironment(environ)
 	if err := s.flags.Parse(args); err != nil {
 		return nil, err
@@ -61,6 +64,7 @@ func parse(args, environ []string) (*settings, error) {
 	if err != nil {
 		return nil, err
 	}
+	file.environ = environ
 	s.flags.Visit(func(f *flag.Flag) {
 		if f.Name != "config-file" {
 			file.warn("--%s has no effect, because --config-file replaces all flags and variables, as in etcd", f.Name)
@@ -112,7 +116,9 @@ func (s *settings) changed(name string) bool { return s.get(name) != s.flags.Loo
 
 // isSet reports whether a flag was given a value, even if that is the default.
 func (s *settings) isSet(name string) (set bool) {
-	s.flags.Visit(func(f *flag.Flag) { set = set || f.Name == name && f.Value.String() != "" })
+	s.flags.Visit(func(f *flag.Flag) {
+		set = set || strings.TrimPrefix(f.Name, experimental) == name && f.Value.String() != ""
+	})
 	return set
 }
 

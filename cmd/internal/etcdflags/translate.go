@@ -71,7 +71,19 @@ func (s *settings) translate(m machine) (*config.Config, error) {
 	s.translateTLS(cfg, m.hostname)
 	s.translateClientURLs(cfg, m.hostname)
 	s.translateMembers(cfg, m)
-	return cfg, s.err
+	if s.err != nil {
+		return cfg, s.err
+	}
+	warnings, err := cfg.ApplyVariables(s.environ, s.setsOption)
+	for _, w := range warnings {
+		s.warn("%v", w)
+	}
+	return cfg, err
+}
+
+// setsOption is like isSet, but takes into account that --auth-token can replace --auth-token-ttl.
+func (s *settings) setsOption(name string) bool {
+	return s.isSet(name) || name == "auth-token-ttl" && strings.Contains(s.get("auth-token"), "ttl=")
 }
 
 // localNode returns the local node without its addresses and certificates.

@@ -10,6 +10,8 @@ import (
 	"os/signal"
 	"reflect"
 	"runtime"
+	"slices"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -60,6 +62,10 @@ file like that of "arakoon init".`,
 		RunE: func(*cobra.Command, []string) error {
 			if err := o.resolveConfig(a.Flags.Config, dir, listen); err != nil {
 				return err
+			}
+			if slices.ContainsFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, config.VariablePrefix) }) {
+				a.PrintWarnings([]string{"the " + config.VariablePrefix + " variables apply only with etcd's flags, and are " +
+					"ignored. Next: set these options in " + o.Config})
 			}
 			o.terminal = term.IsTerminal(a.Stderr)
 			return RunNode(a, &o)
