@@ -6,15 +6,15 @@ import (
 )
 
 const (
-	etcdGuide        = "docs/guides/etcd-binary.md"
-	seeManagement    = `see "Manage the cluster" in ` + etcdGuide
-	replaceFiles     = "replace the certificate and key files, which a node reloads without a restart"
-	askIssuer        = "obtain a certificate from the CA of the cluster"
-	useHTTPS         = "restart the members with https URLs and certificates (see " + etcdGuide + ")"
-	startExisting    = "start it with --initial-cluster-state existing"
-	addWithEtcdctl   = "run etcdctl member add $1 --peer-urls URL, and start $1 with an empty --data-dir"
-	lengthenCluster  = "restart it with the current members in --initial-cluster"
-	noContinuousCopy = "there is no continuous backup: run arakoon backup create regularly, and name the backup file"
+	etcdGuide       = "docs/guides/etcd-binary.md"
+	seeManagement   = `see "Manage the cluster" in ` + etcdGuide
+	replaceFiles    = "replace the certificate and key files, which a node reloads without a restart"
+	askIssuer       = "obtain a certificate from the CA of the cluster"
+	useHTTPS        = "restart the members with https URLs and certificates (see " + etcdGuide + ")"
+	startExisting   = "start it with --initial-cluster-state existing"
+	addWithEtcdctl  = "run etcdctl member add $1 --peer-urls URL, and start $1 with an empty --data-dir"
+	lengthenCluster = "restart it with the current members in --initial-cluster"
+	setDestination  = "set ARAKOON_OPTION_BACKUP_DESTINATION on every member, and restart the members one by one"
 )
 
 // etcdFlagsSteps pairs each step that assumes a configuration file, a bundle or the CA of "arakoon tls" with its
@@ -38,7 +38,7 @@ var etcdFlagsSteps = [][2]string{
 		"no address in the flags matches the log, so this node uses only the addresses in --initial-cluster"},
 	{"check cluster_id in both configurations", "check --initial-cluster-token on both members"},
 	{"check ip and messaging_port in its configuration", "check the peer URLs in its --initial-cluster"},
-	{"arakoon cluster recover * --config FILE", "arakoon cluster recover $1 with a file as in " + etcdGuide},
+	{"arakoon cluster recover * --config FILE", "arakoon cluster recover $1 --data-dir DIR"},
 	{"or run arakoon member add *", "or " + addWithEtcdctl},
 	{"new to the cluster: arakoon member add *", "new to the cluster: " + addWithEtcdctl},
 	{"Next: arakoon member add *", "Next: " + addWithEtcdctl},
@@ -74,16 +74,15 @@ var etcdFlagsSteps = [][2]string{
 
 	// Options
 	{"raise max_data_bytes", "raise --quota-backend-bytes"},
+	{"set backup_destination in the configuration file of every node, and restart the nodes one by one",
+		setDestination},
+	{"set backup_destination in the configuration file", setDestination},
 
 	// Commands that need a configuration file
-	{"set backup_destination in the configuration file of every node, and restart the nodes one by one",
-		noContinuousCopy},
-	{"set backup_destination in the configuration file", noContinuousCopy},
 	{"pass the nodes' configuration file with --config",
 		"members with --initial-cluster-state new need no command, because they bootstrap once all of them run"},
 	{"pass --config FILE instead of --endpoints", "add the member with etcdctl member add: " + seeManagement},
 	{"pass --config FILE", "the members have no configuration file: " + seeManagement},
-	{"or --config FILE and --node NAME", "pass the path in the member's --data-dir"},
 	{"run arakoon config check FILE", "there is no file to check, because a member checks its flags when it starts"},
 }
 

@@ -34,8 +34,13 @@ const ChooseStore = "keep all files and start every voter, which may decide the 
 
 // ServeAlone returns the sentence that names the override for a new cluster that waits for its voters.
 func ServeAlone(survivor string) string {
+	return ServeAloneWith(survivor, "arakoon node serve-alone "+survivor)
+}
+
+// ServeAloneWith is like ServeAlone, but names another step.
+func ServeAloneWith(survivor, step string) string {
 	return "Only if those machines are gone or will stay off, let " + survivor + " serve without them, although " +
-		"one failed disk can then lose acknowledged updates: arakoon node serve-alone " + survivor
+		"one failed disk can then lose acknowledged updates: " + step
 }
 
 // NotGone explains why a node does not serve alone while the named voters are running outside its cluster.

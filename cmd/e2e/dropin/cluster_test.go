@@ -310,22 +310,14 @@ func restoreAndWait(all []*member, snapshot string) {
 	first := all[0]
 	t := first.t
 	dir := harness.Dir(t)
-	guide, err := os.ReadFile(harness.FromRoot(t, "docs/guides/etcd-binary.md"))
-	require.NoError(t, err)
-	file := string(regexp.MustCompile("(?s)```ini\n(.*?)```").FindSubmatch(guide)[1])
-	file = strings.Replace(file, "etcd-cluster", "token", 1)
-	for i, m := range all {
+	for _, m := range all {
 		m.process.Kill()
-		home := filepath.Join(dir, m.name)
-		require.NoError(t, os.Mkdir(home, 0o700))
-		m.set("DATA_DIR="+home, "INITIAL_CLUSTER_STATE=existing")
-		file = harness.EditSection(file, m.name, strings.NewReplacer("/var/lib/arakoon", home, fmt.Sprint("10.0.0.", i+1), "127.0.0.1",
-			"2379", strings.Split(m.clients, ":")[2], "2380", strings.Split(m.peers, ":")[2]).Replace)
+		m.set("DATA_DIR="+filepath.Join(dir, m.name), "INITIAL_CLUSTER_STATE=existing")
 	}
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "cluster.ini"), []byte(file), 0o644))
-	_, err = harness.Output(dir, harness.Binary(t), "restore", snapshot, "--config", "cluster.ini", "--node", first.name)
+	out, err := runWith(t, first.env, "restore", snapshot)
+	require.NoError(t, err, out)
+	_, err = os.Stat(filepath.Join(dir, first.name, "member"))
 	require.NoError(t, err)
-	require.FileExists(t, filepath.Join(dir, first.name, "member"))
 
 	first.launch()
 	require.NoError(t, first.process.Poll(t.Context(), timeout, func() error {

@@ -22,6 +22,8 @@ import (
 // hint is the output of a command that needs a configuration file.
 const hint = "hint: if the cluster was started with etcd's flags"
 
+const noDestination = "set ARAKOON_OPTION_BACKUP_DESTINATION"
+
 // commandUses holds a use of every command that addresses a cluster, in the order of execution. A use must succeed
 // unless it has a refusal, which is a part of the error message.
 var commandUses = []struct{ line, refusal string }{
@@ -29,14 +31,14 @@ var commandUses = []struct{ line, refusal string }{
 	{"set k v", ""}, {"get k", ""}, {"list", ""}, {"watch k", ""}, {"delete k", ""}, {"sequence", ""},
 	{"member promote m1", "already a voter"}, {"member add m3", hint}, {"member replace m2 m3", hint},
 	{"node can-stop m1", ""}, {"node collapse m1", ""}, {"node acknowledge m1", ""},
-	{"node serve-alone m1", "is not waiting for voters"}, {"node inspect log", hint}, {"node inspect store", hint},
+	{"node serve-alone m1", "is not waiting for voters"}, {"node inspect log", "its directory"}, {"node inspect store", "its file"},
 	{"cluster master", ""}, {"cluster features", ""}, {"cluster locality", ""},
 	{"cluster bench --duration 100ms", ""},
-	{"cluster bootstrap", hint}, {"cluster check-datacentre a", hint}, {"cluster recover m1", hint},
+	{"cluster bootstrap", hint}, {"cluster check-datacentre a", "--data-dir"}, {"cluster recover m1", "--data-dir"},
 	{"config check", hint}, {"config node m3=127.0.0.5", hint}, {"config bundle", hint},
 	{"backup create saved --node m1", ""}, {"backup list saved", ""}, {"backup verify saved", ""}, {"load saved", ""},
-	{"backup init", hint}, {"backup changes k", hint}, {"backup undo 1", hint}, {"backup export k", hint},
-	{"restore saved", hint},
+	{"backup init", noDestination}, {"backup changes k", noDestination}, {"backup undo 1", noDestination},
+	{"backup export k", noDestination}, {"restore saved", "--data-dir"},
 	{"user add alice", ""}, {"user add bob", ""}, {"user role bob read k", ""}, {"user passwd bob", ""},
 	{"user token bob", ""}, {"user cert bob", ""}, {"user list", ""}, {"user leases", ""}, {"user remove bob", ""},
 	{"tls show", ""}, {"tls issue carol", ""}, {"tls init", hint},

@@ -30,7 +30,7 @@ func BackupCommand(a *term.App) *cobra.Command {
 		Short: "Create, list and verify backups, and undo mistakes",
 		Long: `Create, list and verify backups. A SOURCE is a backup file, or the directory or
 s3:// URL of an archive that continuous backup has written. The default is the
-backup_destination in the configuration file.`,
+backup_destination in the configuration file. With --endpoints, it is that of the master.`,
 		Example: `  arakoon backup create /backup/ricky.backup
   arakoon backup list
   arakoon backup verify /backup/ricky.backup`,
@@ -51,11 +51,11 @@ type SourceLocation struct {
 
 // resolveSource checks the SOURCE argument of a command. If location is empty, the source is the
 // configured backup_destination.
-func resolveSource(a *term.App, location string) (SourceLocation, error) {
+func resolveSource(ctx context.Context, a *term.App, location string) (SourceLocation, error) {
 	var cfg *config.Config
 	if location == "" {
 		var err error
-		if cfg, err = configWithDestination(a); err != nil {
+		if cfg, err = configWithDestination(ctx, a); err != nil {
 			return SourceLocation{}, err
 		}
 		location = cfg.BackupDestination
@@ -92,7 +92,7 @@ type Source struct {
 // OpenSource resolves the SOURCE argument of a command and reads its catalog. The caller must call
 // Close. Cancelling ctx interrupts the reads from an archive that are in progress.
 func OpenSource(ctx context.Context, a *term.App, location string) (*Source, error) {
-	source, err := resolveSource(a, location)
+	source, err := resolveSource(ctx, a, location)
 	if err != nil {
 		return nil, err
 	}
@@ -165,19 +165,23 @@ func (s *Source) readFile() error {
 	return err
 }
 
-// configWithDestination returns the configuration, or an error if it has no backup_destination.
-func configWithDestination(a *term.App) (*config.Config, error) {
-	if cmp.Or(a.Flags.Config, configfile.ForClient()) != "" {
-		cfg, err := connect.FindCluster(a)
-		if err != nil {
-			return nil, err
-		}
-		if cfg.BackupDestination != "" {
-			return cfg, nil
+// configWithDestination returns the configuration, or an error if it has no backup_destination. If only endpoints are
+// known, it asks the master for that option.
+func configWithDestination(ctx context.Context, a *term.App) (*config.Config, error) {
+	const problem = "no backup specified: pass a backup file, a directory or an s3:// URL"
+	cfg, err := connect.FindCluster(a)
+	switch {
+	case err != nil && cmp.Or(a.Flags.Config, configfile.ForClient()) != "":
+		return nil, err
+	case err == nil && cfg.File == "":
+		if cfg, err = masterDestination(ctx, a); err != nil {
+			return nil, fmt.Errorf("%s, because the master has not reported its destination: %w", problem, err)
 		}
 	}
-	return nil, term.UsageErrorf("no backup specified: pass a backup file, a directory or an s3:// URL, " +
-		"or set backup_destination in the configuration file")
+	if err != nil || cfg.BackupDestination == "" {
+		return nil, term.UsageErrorf(problem + ", or set backup_destination in the configuration file")
+	}
+	return cfg, nil
 }
 
 // PointFlags holds the flags that choose a point in an archive.

@@ -67,6 +67,25 @@ func initDestination(ctx context.Context, a *term.App) error {
 	return err
 }
 
+// masterDestination returns the cluster ID and the backup_destination of the master.
+func masterDestination(ctx context.Context, a *term.App) (*config.Config, error) {
+	result := &config.Config{File: "the master"}
+	return result, atArchivingMaster(ctx, a, func(cfg *config.Config, n *config.Node) error {
+		ctx, cancel := context.WithTimeout(ctx, a.Flags.Timeout)
+		defer cancel()
+		var page admin.StatusPage
+		body, err := adminclient.Request(ctx, cfg, http.MethodGet, n, "/statusz")
+		if err == nil {
+			err = json.Unmarshal(body, &page)
+		}
+		if page.Backup != nil {
+			result.ClusterID = cfg.ClusterID
+			result.BackupDestination = page.Backup.Destination
+		}
+		return err
+	})
+}
+
 // backUpToDestination makes the master take a full backup into its destination, and waits until
 // that backup has been verified.
 func backUpToDestination(ctx context.Context, a *term.App) error {

@@ -154,7 +154,8 @@ func givenConfig(a *term.App) (*config.Config, error) {
 }
 
 // FindCluster returns the configuration of the cluster to connect to. Flags take precedence over
-// environment variables, and both take precedence over files in the default locations.
+// environment variables, and both take precedence over files in the default locations. The variables of
+// etcdctl are the last resort.
 func FindCluster(a *term.App) (*config.Config, error) {
 	if endpoints := a.Endpoints(); len(endpoints) > 0 {
 		return FromEndpoints(a.Flags.Cluster, endpoints)
@@ -162,6 +163,9 @@ func FindCluster(a *term.App) (*config.Config, error) {
 	path, err := ClientConfigPath(a)
 	if err != nil {
 		return nil, err
+	}
+	if path == "" && a.Flags.Cluster == "" && useEtcdctlEndpoints(a) {
+		return FromEndpoints("", a.Endpoints())
 	}
 	if path == "" {
 		return nil, term.UsageErrorf("no cluster specified: pass --config FILE or set ARAKOON_CONFIG, " +

@@ -13,5 +13,6 @@
 //	check.go       the facts for package startup, and carrying out its decision
 //	etcddir.go     reading the data directory of etcd
 //	convert.go     converting that directory together with the other members
+//	stopped.go     the configuration of a stopped member, for commands such as restore
 //	command.go     the command, which passes the result to package serve
 package etcdflags

@@ -1,10 +1,16 @@
 package members
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"net"
+	"os"
 	"slices"
 	"strings"
+	"sync"
+	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/recovery"
@@ -25,7 +31,45 @@ func AskBeforeRecovery(ctx context.Context, file *config.Config, logged []core.M
 			nodes = append(nodes, config.Node{Name: m.Name, IPs: a.IPs, ClientPort: a.ClientPort})
 		}
 	}
-	return survey.BeforeRecovery(ctx, o, targetsOf(nodes...))
+	responses, err := survey.BeforeRecovery(ctx, o, targetsOf(nodes...))
+	if err == nil && file.Nodes[0].EtcdFlags {
+		err = checkPeerPorts(ctx, file.Nodes[1:], responses)
+	}
+	return responses, err
+}
+
+// checkPeerPorts returns an error if a member that has not responded is listening at its peer URL. etcd's flags do not
+// state the client URLs of other members, and those URLs may be private to their machines. The silence of a client
+// port therefore does not show that a member is down.
+func checkPeerPorts(ctx context.Context, nodes []config.Node, responses []recovery.Response) error {
+	failures := make([]error, len(nodes))
+	var probes sync.WaitGroup
+	for i, n := range nodes {
+		if slices.ContainsFunc(responses, func(r recovery.Response) bool { return r.Node == n.Name }) {
+			continue
+		}
+		probes.Go(func() {
+			addresses := address.Join(n.IPs, n.MessagingPort)
+			if slices.ContainsFunc(addresses, isListening) {
+				failures[i] = fmt.Errorf("%s is running at %s and %w: it does not respond as a member of this cluster at %s",
+					n.Name, strings.Join(addresses, ", "), survey.ErrUndetermined, strings.Join(clientAddresses(&n), ", "))
+			}
+		})
+	}
+	probes.Wait()
+	return cmp.Or(ctx.Err(), cmp.Or(failures...))
+}
+
+// isListening reports whether a server accepts a connection and keeps it open. A proxy without a backend closes it.
+func isListening(address string) bool {
+	conn, err := net.DialTimeout("tcp", address, SurveyTimeout)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = conn.Close() }()                   // nothing was written
+	_ = conn.SetReadDeadline(time.Now().Add(time.Second)) // fails only on a closed connection
+	_, err = conn.Read(make([]byte, 1))
+	return err == nil || errors.Is(err, os.ErrDeadlineExceeded)
 }
 
 // CheckCloneAddresses returns an error if the configuration file gives any node an address that the

@@ -119,19 +119,26 @@ func ClusterOf(n *config.Node) core.Incarnation {
 
 // IsOnlyMember reports whether the files of the stopped node n show that its cluster has no other member.
 func IsOnlyMember(n *config.Node, clusterID string) bool {
+	members, _ := Members(n, clusterID) // files that cannot be read show nothing
+	return len(members) == 1
+}
+
+// Members returns the members that the files of the stopped node n record. It returns none if the files cannot be
+// interpreted, and an error if they cannot be opened.
+func Members(n *config.Node, clusterID string) ([]core.Member, error) {
 	var dirs Directories
 	defer dirs.Close()
 	files, err := dirs.Node(n)
 	if err != nil {
-		return false
+		return nil, err
 	}
 	plan, err := recovery.Examine(recovery.Options{ClusterID: clusterID, Sources: []recovery.Source{{Files: files}},
 		Survivor: core.Member{Name: n.Name}})
 	if err != nil {
-		return false
+		return nil, nil
 	}
 	defer plan.Close()
-	return len(plan.Members) == 1
+	return plan.Members, nil
 }
 
 // Find opens the files of one node, which may be in root or in directories below it. The store file

@@ -1,8 +1,12 @@
 package offlinecmd
 
 import (
+	"path/filepath"
+
 	"github.com/spf13/cobra"
 
+	"github.com/openvstorage/arakoon-go/cmd/internal/etcdflags"
+	"github.com/openvstorage/arakoon-go/cmd/internal/offline"
 	"github.com/openvstorage/arakoon-go/cmd/internal/term"
 )
 
@@ -21,9 +25,9 @@ func InspectCommand(a *term.App) *cobra.Command {
 		Use:   "inspect log|store [PATH]",
 		Short: "Summarize, verify or print a node's files",
 		Long: `Read a transaction log or a store file on this machine, without modifying the files.
-PATH is the log's directory or the store file. With --node, the paths come from the
-configuration file, which is necessary for a log with a separate tlx_dir. Stop the node
-before you inspect its store.
+PATH is the node's data directory, the log's directory or the store file. With --node,
+the paths come from the configuration file, which is necessary for a log with a separate
+tlx_dir. Stop the node before you inspect its store.
 
 By default, the command lists the log's files with their instance ranges, or shows the
 store's keys, pages and checkpoints in numbers. --verify checks every checksum, and
@@ -33,6 +37,9 @@ of the log, as left by a power failure, is not corruption.`,
   arakoon node inspect store --verify --node arakoon_0`,
 		Args: cobra.RangeArgs(1, 2),
 		RunE: func(_ *cobra.Command, args []string) error {
+			if len(args) == 2 {
+				args[1] = pathIn(args[1], args[0])
+			}
 			switch {
 			case o.values && (!o.dump || args[0] != "store"):
 				return term.UsageErrorf("--values applies only to a store with --dump")
@@ -50,4 +57,15 @@ of the log, as left by a power failure, is not corruption.`,
 	c.Flags().BoolVar(&o.values, "values", false, "with --dump, also print the store's values")
 	c.MarkFlagsMutuallyExclusive("verify", "dump")
 	return c
+}
+
+// pathIn returns the path of the log or the store if path is a data directory that has it, and otherwise path itself.
+func pathIn(path, kind string) string {
+	switch cfg := etcdflags.ConfigIn(path); {
+	case cfg != nil && kind == "log":
+		return cfg.Nodes[0].TLogDir
+	case cfg != nil && offline.HasStore(&cfg.Nodes[0]):
+		return filepath.Join(cfg.Nodes[0].StoreDir(), cfg.Nodes[0].StoreFile())
+	}
+	return path
 }

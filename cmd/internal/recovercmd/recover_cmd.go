@@ -30,6 +30,7 @@ import (
 
 // recoverFlags holds the flags of "cluster recover".
 type recoverFlags struct {
+	target
 	yes, dropUnreadable, clone, alone bool
 	from, skip                        []string
 }
@@ -38,13 +39,17 @@ type recoverFlags struct {
 func RecoverCommand(a *term.App) *cobra.Command {
 	var f recoverFlags
 	c := &cobra.Command{
-		Use:   "recover [NODE]",
+		Use:   "recover [NODE] [-- ETCD_FLAGS]",
 		Short: "Continue from one node's files after a lost majority or damage everywhere",
 		Long: `Start a new cluster from the files of NODE, which must be stopped. Use this command
 if a majority of the voters is lost, if the same data is damaged on every node, or
 if the only node is damaged. It also chooses the history of NODE after the cluster
 has stopped with two histories. NODE may be omitted if only one node has files on
 this machine.
+
+For a member that is started with etcd's flags, pass --data-dir instead of a
+configuration file. Its flags after --, and its ETCD_* variables, also work. They
+are required with --wal-dir or --clone, or if the log is unreadable.
 
 Without --yes, nothing is changed. The command prints what would be kept, what may
 be lost, and which machines must stay off. It first asks all known members, and
@@ -71,12 +76,15 @@ configuration file must give every node a new address, and lists the voters for 
 the clone waits. The original cluster is not affected.`,
 		Example: `  arakoon cluster recover arakoon_0
   arakoon cluster recover arakoon_0 --yes
+  arakoon cluster recover --data-dir /var/lib/etcd --yes
   arakoon cluster recover arakoon_0 --from /mnt/arakoon_1 --skip 1207 --yes
   arakoon cluster recover arakoon_0 --config test.ini --clone --yes`,
-		Args:        cobra.MaximumNArgs(1),
 		Annotations: map[string]string{term.ForOutage: ""},
-		RunE:        func(cmd *cobra.Command, args []string) error { return recoverCluster(cmd.Context(), a, args, &f) },
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return recoverCluster(cmd.Context(), a, f.operands(args), &f)
+		},
 	}
+	f.addTo(c)
 	c.Flags().BoolVar(&f.yes, "yes", false, "carry out the recovery")
 	c.Flags().StringArrayVar(&f.from, "from", nil, "also read this copy of another node's directory (repeatable)")
 	c.Flags().StringSliceVar(&f.skip, "skip", nil, "void the log entry of this instance, or of a range such as 7-9 (repeatable)")
@@ -93,9 +101,22 @@ func recoverCluster(ctx context.Context, a *term.App, args []string, f *recoverF
 	if err != nil {
 		return err
 	}
-	cfg, err := loadNodeConfig(a)
+	f.name = term.OptionalArgument(args)
+	if strings.Contains(f.name, "/") && f.member.DataDir == "" { // no node has such a name
+		f.member.DataDir = f.name
+		f.name = ""
+	}
+	cfg, err := f.load(a, func() (*config.Config, error) {
+		if f.clone {
+			return f.member.Initial(false)
+		}
+		return f.member.Current()
+	})
 	if err != nil {
 		return err
+	}
+	if f.name != "" {
+		args = []string{f.name}
 	}
 	n, err := survivorOf(cfg, args)
 	if err != nil {
@@ -149,20 +170,6 @@ func recoverCluster(ctx context.Context, a *term.App, args []string, f *recoverF
 	}
 	defer report.plan.Close()
 	return report.run(ctx)
-}
-
-// loadNodeConfig loads the configuration file for a command that writes the files of a stopped node.
-func loadNodeConfig(a *term.App) (*config.Config, error) {
-	if connect.ConfigPath(a) == "" {
-		return nil, term.UsageErrorf(
-			"no configuration file specified: pass --config FILE, which lists the node's directories, " +
-				"or --cluster NAME for a colocated cluster. " +
-				"For a member that was started with etcd's flags, arakoon status -o ini prints the file while the node runs. " +
-				"Set home to its data directory, as in docs/guides/etcd-binary.md")
-	}
-	cfg, warnings, err := connect.LoadNodes(a, connect.ConfigPath(a))
-	a.PrintConfigWarnings(warnings)
-	return cfg, err
 }
 
 // configuredMember describes n as the log records it.
@@ -299,7 +306,7 @@ func (r *recoverReport) askMembers(ctx context.Context, logged []core.Member) (e
 func askMembers(
 	ctx context.Context, a *term.App, file *config.Config, logged []core.Member, refusal error,
 ) ([]recovery.Response, error) {
-	cfg, err := connect.LoadClient(a, file.File)
+	cfg, err := connect.ForStoppedNode(a, file)
 	if err != nil {
 		return nil, err
 	}

@@ -12,7 +12,6 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/internal/term"
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore"
-	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/kvstore/recovery"
 	"github.com/openvstorage/arakoon-go/realnet/config"
@@ -91,14 +90,14 @@ func (r *recoverReport) nextSteps() (steps []string) {
 	absent := slices.DeleteFunc(slices.Clone(g.Returning), running)
 	if len(absent) > 0 {
 		steps = append(steps, fmt.Sprintf(
-			"Start %s with empty directories. Each joins and votes by itself, if it runs this release.",
-			strings.Join(absent, ", ")),
+			"Start %s with %s. Each joins and votes by itself, if it runs this release.",
+			strings.Join(absent, ", "), emptyStart(r.node)),
 			"Never delete old files for that. A node that starts with them and reaches "+r.node.Name+" reports if it holds more updates.")
 	}
 	if len(absent) < len(g.Returning) {
 		steps = append(steps, "Leave the running voters as they are. They join by themselves, or report that they are fenced.")
 	}
-	steps = append(steps, awaitedLines(g)...)
+	steps = append(steps, awaitedLines(g, r.flags.aloneAdvice(r.node))...)
 	if learners := r.standbyLearners(); len(learners) > 0 {
 		steps = append(steps, fmt.Sprintf("If the former voters will not return, then run arakoon member promote NODE "+
 			"for each of these learners: %s.", strings.Join(learners, ", ")))
@@ -106,8 +105,16 @@ func (r *recoverReport) nextSteps() (steps []string) {
 	return steps
 }
 
+// emptyStart describes how the other nodes must start, so that they join n instead of forming a cluster of their own.
+func emptyStart(n *config.Node) string {
+	if n.EtcdFlags {
+		return "empty directories and --initial-cluster-state existing"
+	}
+	return "empty directories"
+}
+
 // awaitedLines states whether a new cluster waits for its other voters, if it has any.
-func awaitedLines(g *core.Genesis) []string {
+func awaitedLines(g *core.Genesis, aloneAdvice string) []string {
 	survivor := g.Voters[0].Name
 	switch {
 	case len(g.Returning) == 0:
@@ -118,7 +125,7 @@ func awaitedLines(g *core.Genesis) []string {
 	return []string{
 		fmt.Sprintf("%s serves no client until it has been joined by %d of the voters %s, and they have copied the data.",
 			survivor, g.Awaited, strings.Join(g.Returning, ", ")),
-		advice.ServeAlone(survivor),
+		aloneAdvice,
 	}
 }
 
@@ -464,7 +471,7 @@ func (r *recoverReport) commandLine() string {
 	if r.flags.alone {
 		words = append(words, "--alone")
 	}
-	return strings.Join(append(words, "--yes"), " ")
+	return strings.Join(slices.Concat(words, []string{"--yes"}, r.flags.words()), " ")
 }
 
 // consentAdvice returns the next step if some data cannot be recovered.

@@ -29,8 +29,9 @@ import (
 
 // restoreFlags holds the flags of "restore".
 type restoreFlags struct {
+	target
 	point               *backupcmd.PointFlags
-	node, admin         string
+	admin               string
 	replace, noUsers    bool
 	otherNetwork, alone bool
 }
@@ -39,7 +40,7 @@ type restoreFlags struct {
 func RestoreCommand(a *term.App) *cobra.Command {
 	var f restoreFlags
 	c := &cobra.Command{
-		Use:   "restore [SOURCE]",
+		Use:   "restore [SOURCE] [-- ETCD_FLAGS]",
 		Short: "Create a new cluster from a backup",
 		Long: `Create a new cluster from a backup. SOURCE is a backup file, including a store file
 from --backup-db, a file from "etcdctl snapshot save", or the directory or
@@ -52,7 +53,9 @@ checks the whole input before it creates the node's files. If it is interrupted,
 repeat it. Then start all nodes in any order, the others with empty directories.
 They copy the data and become voters by themselves. Do not run the command on the
 other machines, because each run creates a separate cluster. Members and addresses
-come from the configuration file.
+come from the configuration file. For a member that is started with etcd's flags,
+pass those flags after --, or set its ETCD_* variables. --initial-cluster must then
+list every member.
 
 The node serves no client until a majority of the configured voters has copied the data.
 If those machines are gone, pass --alone, or run "arakoon node serve-alone" once the
@@ -84,10 +87,11 @@ status 9 if the backup is damaged.`,
 		Example: `  arakoon restore /backup/ricky.backup --config copy.ini --node arakoon_0
   arakoon restore --to-time 2026-03-01T14:05:00Z --replace
   arakoon restore /backup/ricky.db --replace --admin admin
-  arakoon restore etcd-snapshot.db --admin admin`,
-		Args:        cobra.MaximumNArgs(1),
+  arakoon restore etcd-snapshot.db --admin admin
+  arakoon restore /mnt/backups --replace -- --config-file /etc/etcd/etcd.yml`,
 		Annotations: map[string]string{term.ForOutage: ""},
 		RunE: func(cmd *cobra.Command, args []string) error {
+			args = f.operands(args)
 			if cmd.Flags().Changed("admin") && f.admin == "" || len(args) == 1 && args[0] == "" {
 				return term.UsageErrorf("SOURCE and --admin must not be empty")
 			}
@@ -97,8 +101,9 @@ status 9 if the backup is damaged.`,
 			return restore(cmd.Context(), a, term.OptionalArgument(args), &f)
 		},
 	}
+	f.addTo(c)
 	f.point = backupcmd.AddPointFlags(c)
-	c.Flags().StringVar(&f.node, "node", "", "node that gets the data (default: the node of this machine)")
+	c.Flags().StringVar(&f.name, "node", "", "node that gets the data (default: the node of this machine)")
 	c.Flags().BoolVar(&f.replace, "replace", false, "make the new cluster the successor of the original, and fence its nodes")
 	c.Flags().BoolVar(&f.otherNetwork, "other-network", false,
 		"allow a copy at the original's addresses, in a network that cannot reach the original")
@@ -132,10 +137,10 @@ func restore(ctx context.Context, a *term.App, location string, f *restoreFlags)
 		return err
 	}
 	r := &restoreRun{app: a, flags: f}
-	if r.cfg, err = loadNodeConfig(a); err != nil {
+	if r.cfg, err = f.load(a, func() (*config.Config, error) { return f.member.Initial(true) }); err != nil {
 		return err
 	}
-	if r.node, err = founderOf(r.cfg, f.node); err != nil {
+	if r.node, err = founderOf(r.cfg, f.name); err != nil {
 		return err
 	}
 	if err := r.checkUserFlags(); err != nil {
@@ -146,6 +151,11 @@ func restore(ctx context.Context, a *term.App, location string, f *restoreFlags)
 	files, err := r.founderFiles(&dirs)
 	if err != nil {
 		return err
+	}
+	if location == "" && r.node.EtcdFlags {
+		if location = r.cfg.BackupDestination; location == "" {
+			return term.UsageErrorf("no backup specified: pass a backup file, a directory or an s3:// URL")
+		}
 	}
 	if r.source, err = backupcmd.OpenSource(ctx, a, location); err != nil {
 		return err
@@ -186,7 +196,9 @@ func founderOf(cfg *config.Config, name string) (n *config.Node, err error) {
 }
 
 // identifiesClients reports whether clients can present a certificate to the new cluster.
-func (r *restoreRun) identifiesClients() bool { return r.node.TLSCert != "" && r.cfg.TLS.Service }
+func (r *restoreRun) identifiesClients() bool {
+	return r.cfg.TLS.Service && (r.node.TLSCert != "" || r.cfg.TLS.ServicePaths.Cert != "")
+}
 
 func (r *restoreRun) checkUserFlags() error {
 	switch {
@@ -253,7 +265,7 @@ func (r *restoreRun) run(ctx context.Context, files replica.Files) (err error) {
 	defer meter.Clear()
 	o := recovery.RestoreOptions{Backup: r.backup, Files: files, ClusterID: r.cfg.ClusterID, Rule: r.cfg.Rule, Founder: r.node.Name,
 		Store: datafile.RecoveryOptions(r.app, r.cfg), Replace: r.flags.replace, Admin: r.flags.admin,
-		NoUsers: r.flags.noUsers, TLS: r.node.TLSCert != "",
+		NoUsers: r.flags.noUsers, TLS: r.node.TLSCert != "" || r.identifiesClients(),
 		InitialAdmin: r.cfg.InitialAdmin, Voters: configuredVoters(r.cfg), Alone: r.flags.alone,
 		Progress: func(step recovery.Step, done, total int64) error {
 			reportRestoreStep(meter, step, done, total)

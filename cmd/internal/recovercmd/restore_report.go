@@ -220,7 +220,7 @@ func (r *restoreRun) nextSteps() (steps []string) {
 	g := r.result.Genesis
 	if r.mustRepin() {
 		steps = append(steps, fmt.Sprintf("Set cluster_incarnation = %v in the configuration file of every new node and client. The nodes cannot start with %s.", g.Cluster, r.cfg.ClusterIncarnation))
-	} else if r.cfg.ClusterIncarnation == "" && !r.cfg.ExplicitBootstrap {
+	} else if r.cfg.ClusterIncarnation == "" && !r.cfg.ExplicitBootstrap && !r.node.EtcdFlags {
 		steps = append(steps, fmt.Sprintf("Set cluster_incarnation = %v in the configuration file of every node, so that empty nodes never form another cluster.", g.Cluster))
 	}
 	if !r.flags.replace && r.cfg.BackupDestination != "" {
@@ -231,11 +231,11 @@ func (r *restoreRun) nextSteps() (steps []string) {
 	}
 	steps = append(steps, "Start "+r.node.Name+".")
 	if len(g.Returning) > 0 {
-		steps = append(steps, fmt.Sprintf("Start %s with empty directories. They copy the data and become voters by themselves. Until then %s holds the only copy.", strings.Join(g.Returning, ", "), r.node.Name))
+		steps = append(steps, fmt.Sprintf("Start %s with %s. They copy the data and become voters by themselves. Until then %s holds the only copy.", strings.Join(g.Returning, ", "), emptyStart(r.node), r.node.Name))
 		steps = append(steps, fmt.Sprintf("Do NOT run arakoon restore for %s. Each run creates a separate cluster. "+
 			"If you have already done so, move their files to a safe place.", strings.Join(g.Returning, ", ")))
 	}
-	steps = append(steps, awaitedLines(g)...)
+	steps = append(steps, awaitedLines(g, r.flags.aloneAdvice(r.node))...)
 	if len(r.result.Revocations.Changes) > 0 {
 		steps = append(steps, "Run the commands above before clients can reach the cluster.")
 	}
