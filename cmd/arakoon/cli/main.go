@@ -73,6 +73,8 @@ func flagAdvice(err error) string {
 		return ""
 	case unknown.GetSpecifiedShortnames() != "":
 		return "; put -- before a key or value that begins with -"
+	case unknown.GetSpecifiedName() == "name" || unknown.GetSpecifiedName() == "config-file":
+		return "; restore and cluster recover accept etcd's flags after --"
 	case unknown.GetSpecifiedName() == "etcd":
 		return "; get, set, delete, list and watch accept it. " +
 			"For transactions and leases, use an etcd client such as etcdctl"

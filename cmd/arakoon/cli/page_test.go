@@ -46,6 +46,9 @@ for these flags. If none of them is set, the first of these files that exists is
 * the configuration file of a single node that ` + "`arakoon server`" + ` created on this machine
 * that of your running ` + "`arakoon dev`" + `
 
+If there is no such file either, the variables of ` + "`etcdctl`" + ` apply: ` + "`ETCDCTL_ENDPOINTS`, `ETCDCTL_CACERT`, `ETCDCTL_CERT`" + `,
+` + "`ETCDCTL_KEY`, `ETCDCTL_USER` and `ETCDCTL_PASSWORD`" + `.
+
 If the user's file and the machine's file belong to different clusters, you must choose one. Commands that work on
 a node's files, such as ` + "`restore`" + `, prefer the machine's file. A machine with
 [colocated clusters](../operations/several-clusters.md#select-a-cluster) has no default, so select one with ` + "`--cluster`" + `.

@@ -88,7 +88,7 @@ var groups = []group{
 		discovery-keepalive-time discovery-keepalive-timeout discovery-key discovery-password discovery-proxy
 		discovery-request-timeout discovery-srv-name discovery-user`, "Only a refused feature uses the value."},
 
-	{refused, "force-new-cluster=false", "After the loss of a majority, use arakoon cluster recover."},
+	{refused, "force-new-cluster=false", "After the loss of a majority, use arakoon cluster recover --data-dir DIR."},
 	{refused, "discovery discovery-srv discovery-endpoints discovery-token",
 		"Only static clusters are supported. List the members in --initial-cluster."},
 	{refused, "proxy=off", "Arakoon has no proxy mode. Use a load balancer."},
