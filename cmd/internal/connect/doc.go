@@ -9,6 +9,7 @@
 //	connect.go        finding the configuration, and creating a client
 //	load.go           loading a particular file, or the options of the nodes
 //	credentials.go    certificates and tokens
+//	etcdctl.go        the variables of etcdctl, and the credentials of a member with etcd's flags
 //	login.go          logging in with a password
 //	nodes.go          the current members, and nodes by name
 //	master.go         the membership and health according to the master

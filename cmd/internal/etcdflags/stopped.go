@@ -58,8 +58,8 @@ func (m Stopped) Current() (*config.Config, error) {
 }
 
 // Initial is like Current for the first member of a new cluster, whose members are those of --initial-cluster. It creates
-// the member's directories if create is set.
-func (m Stopped) Initial(create bool) (*config.Config, error) {
+// the member's directories.
+func (m Stopped) Initial() (*config.Config, error) {
 	s, cfg, err := m.translate(os.Environ())
 	if err != nil {
 		return nil, err
@@ -69,10 +69,7 @@ func (m Stopped) Initial(create bool) (*config.Config, error) {
 		return nil, term.UsageErrorf("the members of the new cluster are unknown. Next: append -- and the flags of this " +
 			"member, or set its ETCD_ variables. --initial-cluster must list every member, even if there is only one")
 	}
-	if create {
-		err = s.createFiles()
-	}
-	return cfg, err
+	return cfg, s.createFiles()
 }
 
 // translate returns the configuration that the member's flags describe, with the name and the cluster ID of its log.

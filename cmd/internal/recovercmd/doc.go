@@ -4,6 +4,7 @@
 //
 // # Reading order
 //
+//	target.go                          the stopped node, from a file, a data directory or etcd's flags
 //	recover_cmd.go, recover_report.go  cluster recover, and its report
 //	restore_cmd.go, restore_report.go  restore, and its report
 package recovercmd

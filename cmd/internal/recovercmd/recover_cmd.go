@@ -106,12 +106,11 @@ func recoverCluster(ctx context.Context, a *term.App, args []string, f *recoverF
 		f.member.DataDir = f.name
 		f.name = ""
 	}
-	cfg, err := f.load(a, func() (*config.Config, error) {
-		if f.clone {
-			return f.member.Initial(false)
-		}
-		return f.member.Current()
-	})
+	translate := f.member.Current
+	if f.clone {
+		translate = f.member.Initial
+	}
+	cfg, err := f.load(a, translate)
 	if err != nil {
 		return err
 	}

@@ -137,7 +137,7 @@ func restore(ctx context.Context, a *term.App, location string, f *restoreFlags)
 		return err
 	}
 	r := &restoreRun{app: a, flags: f}
-	if r.cfg, err = f.load(a, func() (*config.Config, error) { return f.member.Initial(true) }); err != nil {
+	if r.cfg, err = f.load(a, f.member.Initial); err != nil {
 		return err
 	}
 	if r.node, err = founderOf(r.cfg, f.name); err != nil {
