@@ -23,21 +23,14 @@ import (
 // updates that the founder's database lacks. A disabled directory never changes, so the choice, which is a
 // function of all directories, is the same on every member and after every crash.
 const (
-	// EtcdDir is the name of etcd's directory within a data directory, and DisabledEtcdDir is its name after a
-	// conversion has begun.
-	EtcdDir         = "member"
-	DisabledEtcdDir = "member.etcd"
-
 	conversionMarker = "CONVERSION"
 	markerText       = "This node is converting etcd's data. It removes this file itself.\n"
-	lockOutTemp      = EtcdDir + ".tmp"
-)
 
-// lockOutText is the content of the file that takes the place of EtcdDir.
-const lockOutText = `This directory holds the data of Arakoon, which etcd cannot read. This file makes etcd refuse to start,
-because it would otherwise serve an empty store. See docs/guides/etcd-binary.md for the way back to etcd.
-Removing this file does not remove the data. To empty the node, remove the whole directory.
-`
+	// guardFile locks etcd out between the rename of its directory and the creation of the placeholder. etcd takes that
+	// name for the directory of its former proxy mode, and releases 3.5 to 3.7 refuse to start if it is a regular file.
+	guardFile = "proxy"
+	guardText = "This file makes etcd refuse to start while Arakoon converts its data. See docs/guides/etcd-binary.md.\n"
+)
 
 // Conversion converts the etcd directory of one member. It is not safe for concurrent use.
 type Conversion struct {
@@ -45,6 +38,7 @@ type Conversion struct {
 	Offer Offer
 
 	home    disk.Disk
+	layout  Layout
 	restore RestoreOptions
 	began   time.Time // of the first Step
 }
@@ -54,25 +48,27 @@ type Conversion struct {
 const outsiderGracePeriod = 2 * time.Second
 
 // BeginConversion resumes or begins a conversion. home is the data directory, and offer.Disabled must be true if
-// EtcdDir has already been renamed. restore must specify the Backup, the Files, the ClusterID and the Store. The
-// caller must keep etcd from opening the directory. A disabled member whose files already belong to a cluster (see
-// ClusterOf) needs no Conversion.
+// EtcdDir has already been renamed. restore must specify the Backup, the ClusterID, the Store, and the Files that
+// the layout implies. The caller must keep etcd from opening the directory. A disabled member whose files already
+// belong to a cluster (see ClusterOf) needs no Conversion.
 //
 // It returns an error that wraps disk.ErrFull if the copy of the data would not fit. Every member needs that copy, and
 // once all have made their offers, none of them can start etcd without manual work.
-func BeginConversion(home disk.Disk, offer Offer, restore RestoreOptions) (*Conversion, error) {
-	c := &Conversion{Offer: offer, home: home, restore: restore}
+func BeginConversion(home disk.Disk, layout Layout, offer Offer, restore RestoreOptions) (*Conversion, error) {
+	c := &Conversion{Offer: offer, home: home, layout: layout, restore: restore}
 	if offer.Disabled {
 		// The previous process may have died before the rename was durable. Peers must not see the offer until it is.
-		return c, LockOutEtcd(home)
+		return c, layout.LockOutEtcd(home)
 	}
 	found, err := stateFiles(restore.Files)
 	if len(found) > 0 {
 		// Either may be outdated, for example after an incomplete way back to etcd.
 		return nil, fmt.Errorf("the directory holds etcd's data in %s, and also %s from Arakoon. Next: to use etcd's data, "+
-			"move everything else to a safe place. To use Arakoon's data, move %[1]s away", EtcdDir, found[0].Path)
+			"move everything but its snap and wal to a safe place, also from --wal-dir. To use Arakoon's data, move those two away",
+			EtcdDir, found[0].Path)
 	}
-	if err != nil {
+	// A previous process may have died between the creation of the guard and the rename.
+	if err := errors.Join(err, removeGuard(home)); err != nil {
 		return nil, err
 	}
 	bytes, _, err := restore.Backup.keySpace.Check(func(Step, int64, int64) error { return nil })
@@ -89,7 +85,7 @@ func Converting(home disk.Disk) (bool, error) { return disk.Exists(home, convers
 // FinishConversion makes the node ignore etcd's files from now on. It must be called once the node belongs to a
 // cluster. Otherwise members whose own files are lost later would convert the outdated directories again.
 func FinishConversion(home disk.Disk) error {
-	return removeDurably(replica.File{Disk: home, Path: lockOutTemp}, replica.File{Disk: home, Path: conversionMarker})
+	return removeDurably(replica.File{Disk: home, Path: guardFile}, replica.File{Disk: home, Path: conversionMarker})
 }
 
 // Verdict is the result of Conversion.Step.
@@ -123,7 +119,7 @@ func (c *Conversion) Step(peers []Peer, now time.Time, random func([]byte)) (v V
 	if v.Founder == "" {
 		return Verdict{Missing: missing, Refused: err != nil && len(peers) > 0}, err
 	}
-	if err := c.disable(); err != nil {
+	if err := c.disable(now); err != nil {
 		return v, fmt.Errorf("cannot disable etcd's directory: %w. Next: correct the cause, and start the node again", err)
 	}
 	stillOffered := func(o Offer) bool { return o.Name != c.Offer.Name && !o.Disabled }
@@ -146,36 +142,33 @@ func (c *Conversion) awaitedOutsiders(peers []Peer, now time.Time) []Peer {
 	return slices.DeleteFunc(slices.Clone(peers), func(p Peer) bool { return p.IsMember })
 }
 
-func (c *Conversion) disable() error {
+func (c *Conversion) disable(now time.Time) error {
 	if c.Offer.Disabled {
 		return nil
 	}
+	// An operator has replaced EtcdDir if an earlier conversion has left its directory.
+	err := c.home.Rename(DisabledEtcdDir, DisabledEtcdDir+now.UTC().Format(".20060102T150405.000Z"))
+	if err != nil && !errors.Is(err, disk.ErrNotExist) {
+		return err
+	}
 	// The marker must be durable first. A node that found neither the marker nor EtcdDir would start empty.
-	// So must the file that locks etcd out, because etcd would start empty too if a full disk prevented its creation.
-	err := errors.Join(writeDurably(c.home, conversionMarker, markerText), writeDurably(c.home, lockOutTemp, lockOutText))
+	// So must the guard, because etcd would start empty too.
+	err = errors.Join(writeDurably(c.home, conversionMarker, markerText), writeDurably(c.home, guardFile, guardText))
+	if err == nil {
+		err = c.home.Rename(EtcdDir, DisabledEtcdDir)
+	}
 	if err != nil {
-		return err
+		return errors.Join(err, removeGuard(c.home))
 	}
-	if err := c.home.Rename(EtcdDir, DisabledEtcdDir); err != nil {
-		return err
-	}
-	if err := errors.Join(c.home.Rename(lockOutTemp, EtcdDir), c.home.SyncDir(".")); err != nil {
+	if err := c.layout.LockOutEtcd(c.home); err != nil {
 		return err
 	}
 	c.Offer.Disabled = true
 	return nil
 }
 
-// LockOutEtcd durably creates a regular file named EtcdDir in a data directory, on which etcd then refuses to start.
-func LockOutEtcd(home disk.Disk) error { return writeDurably(home, EtcdDir, lockOutText) }
-
-func writeDurably(d disk.Disk, name, text string) error {
-	f, err := d.Create(name)
-	if err != nil {
-		return err
-	}
-	_, err = f.WriteAt([]byte(text), 0)
-	return errors.Join(err, f.Sync(), f.Close(), d.SyncDir("."))
+func removeGuard(home disk.Disk) error {
+	return removeDurably(replica.File{Disk: home, Path: guardFile})
 }
 
 // found restores the database as a cluster of the members that have made the offers. A crash before the restore has

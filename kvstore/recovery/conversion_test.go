@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -28,7 +29,10 @@ const etcdFiles = "etcd"
 type machine struct {
 	name      string
 	home, log *simdisk.Mem
+	layout    Layout
 	etcd      Offer // what the model of etcd has written
+
+	earlier bool // an earlier conversion has left its directory
 
 	process    processKind
 	conversion *Conversion
@@ -65,6 +69,18 @@ func holdsEtcd(d disk.Disk, name string) bool {
 	return string(text[:n]) == etcdFiles
 }
 
+// refusesEtcd reports whether etcd finds the guard or a complete placeholder on d.
+func refusesEtcd(d disk.Disk) bool {
+	guarded, _ := disk.Exists(d, guardFile)
+	return guarded || hasPlaceholder(d)
+}
+
+func hasPlaceholder(d disk.Disk) bool {
+	flat, _ := disk.Exists(d, EtcdDir)
+	nested, _ := disk.Exists(d, EtcdDatabase)
+	return flat && !holdsEtcd(d, EtcdDir) || nested
+}
+
 func afterPowerLoss(d *simdisk.Mem) *simdisk.Mem {
 	d = d.Clone()
 	d.PowerLoss(simdisk.LoseAll)
@@ -88,6 +104,11 @@ func newConversionSim(t *testing.T, seed uint64) *conversionSim {
 		m := &machine{name: fmt.Sprint("m", i), home: simdisk.NewMem(0), log: simdisk.NewMem(0), process: runsEtcd}
 		m.etcd = Offer{Name: m.name, Learner: i >= voters, Cluster: "c", Applied: 1, Commit: 1, Last: 1, LastUpdate: 1}
 		require.NoError(t, writeDurably(m.home, EtcdDir, etcdFiles))
+		m.layout = []Layout{Nested, Flat}[s.rng.IntN(2)]
+		if s.rng.IntN(3) == 0 { // the operator has replaced the directory of an earlier conversion
+			require.NoError(t, writeDurably(m.home, DisabledEtcdDir, "earlier"))
+			m.earlier = true
+		}
 		s.machines = append(s.machines, m)
 	}
 	return s
@@ -138,12 +159,13 @@ func (s *conversionSim) kill(m *machine, powerLoss bool) {
 		}
 		d.Crash()
 	}
+	require.True(s.t, holdsEtcd(m.home, EtcdDir) || refusesEtcd(m.home), "etcd would start empty on %s", m.name)
 }
 
 // startEtcd starts etcd unless it refuses the directory.
 func (s *conversionSim) startEtcd(m *machine) {
 	s.kill(m, false)
-	if holdsEtcd(m.home, EtcdDir) {
+	if !refusesEtcd(m.home) {
 		m.process = runsEtcd
 	}
 }
@@ -167,7 +189,7 @@ func (s *conversionSim) startArakoon(m *machine) (err error) {
 	}
 	options := RestoreOptions{Backup: FromKeySpace(keys), Files: m.files(), ClusterID: clusterID,
 		Store: kvstore.Options{Cache: smallCache()}}
-	m.conversion, err = BeginConversion(m.home, offer, options)
+	m.conversion, err = BeginConversion(m.home, m.layout, offer, options)
 	m.process = converts
 	m.responses = map[string]Peer{}
 	return err
@@ -220,8 +242,11 @@ func (s *conversionSim) serve(m *machine) error {
 	}
 	for _, other := range s.machines {
 		durable := afterPowerLoss(other.home)
-		locked, _ := disk.Exists(durable, EtcdDir)
-		require.True(s.t, locked && holdsEtcd(durable, DisabledEtcdDir), "%s serves, but etcd can start on %s", m.name, other.name)
+		locked := hasPlaceholder(durable) && holdsEtcd(durable, DisabledEtcdDir)
+		require.True(s.t, locked, "%s serves, but etcd can start on %s", m.name, other.name)
+		names, _ := durable.List(".")
+		keepsEarlier := slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, DisabledEtcdDir+".") })
+		require.Equal(s.t, other.earlier, keepsEarlier, "the directory of an earlier conversion on %s", other.name)
 	}
 	m.process = serves
 	cluster := ClusterOf(m.files())
@@ -287,7 +312,7 @@ func (s *conversionSim) run() {
 		case n < 35:
 			s.advance(m)
 		case n < 50:
-			// A restore has about 40 disk operations, and disabling a directory has 11.
+			// A restore has about 40 disk operations, and disabling a directory has up to 21.
 			[]*simdisk.Mem{m.home, m.log}[s.rng.IntN(2)].FailAfter(s.rng.IntN(1 + s.rng.IntN(30)))
 			s.advance(m)
 			m.home.FailAfter(-1)
@@ -330,6 +355,10 @@ func (s *conversionSim) followAdvice() {
 	for _, m := range s.machines {
 		if holdsEtcd(m.home, DisabledEtcdDir) {
 			require.NoError(s.t, m.home.Rename(DisabledEtcdDir, EtcdDir))
+		}
+		require.NoError(s.t, removeGuard(m.home))
+		if nested, _ := disk.Exists(m.home, EtcdDatabase); nested {
+			require.NoError(s.t, removeDurably(replica.File{Disk: m.home, Path: EtcdDatabase}))
 		}
 		s.startEtcd(m)
 	}
@@ -401,7 +430,7 @@ func TestConversion_RefusesWithoutAChange(t *testing.T) {
 			m.etcd.Name = "a"
 			require.NoError(t, writeDurably(m.home, EtcdDir, etcdFiles))
 			before := m.home.Digest()
-			conversion, err := BeginConversion(m.home, m.etcd, m.optionsFor(0))
+			conversion, err := BeginConversion(m.home, Nested, m.etcd, m.optionsFor(0))
 			require.NoError(t, err)
 			_, err = conversion.Step(peers, testTime, seeded(1))
 			if c.reason == "" {
@@ -423,7 +452,7 @@ func TestConversion_MembersThatWereRestoredAsSeparateClustersFindEachOther(t *te
 		require.NoError(t, writeDurably(m.home, EtcdDir, etcdFiles))
 		options := RestoreOptions{Backup: FromKeySpace(listedKeys{revision: 1}), Files: m.files(), ClusterID: clusterID,
 			Store: kvstore.Options{Cache: smallCache()}}
-		c, err := BeginConversion(m.home, offer, options)
+		c, err := BeginConversion(m.home, Nested, offer, options)
 		require.NoError(t, err)
 		v, err := c.Step([]Peer{{Name: "b"}}, testTime, seeded(1))
 		require.NoError(t, err)
@@ -448,15 +477,15 @@ func TestConversion_MakesNoOfferWithoutSpaceForTheCopy(t *testing.T) {
 	m := &machine{home: simdisk.NewMem(0), log: simdisk.NewMem(0)}
 	require.NoError(t, writeDurably(m.home, EtcdDir, etcdFiles))
 	m.home.SetCapacity(m.home.Used() + free)
-	_, err := BeginConversion(m.home, Offer{Name: "a"}, m.optionsFor(2*free))
+	_, err := BeginConversion(m.home, Nested, Offer{Name: "a"}, m.optionsFor(2*free))
 	require.ErrorIs(t, err, disk.ErrFull)
-	_, err = BeginConversion(m.home, Offer{Name: "a"}, m.optionsFor(free/2))
+	_, err = BeginConversion(m.home, Nested, Offer{Name: "a"}, m.optionsFor(free/2))
 	require.NoError(t, err)
 }
 
 func TestConversion_RefusesEtcdDirectoryBesideTheFilesOfANode(t *testing.T) {
 	n := newCluster(t, "a")[0]
-	_, err := BeginConversion(n.store, Offer{Name: "a"}, RestoreOptions{Files: n.files()})
+	_, err := BeginConversion(n.store, Nested, Offer{Name: "a"}, RestoreOptions{Files: n.files()})
 	require.ErrorContains(t, err, "also node.db from Arakoon")
 }
 
@@ -476,9 +505,10 @@ func TestConversion_OnAFullDiskKeepsEtcdsDirectoryOrLocksEtcdOut(t *testing.T) {
 		m := &machine{home: simdisk.NewMem(0), log: simdisk.NewMem(0)}
 		require.NoError(t, writeDurably(m.home, EtcdDir, etcdFiles))
 		m.home.SetCapacity(m.home.Used() + free)
-		c, err := BeginConversion(m.home, Offer{Name: "a"}, m.optionsFor(0))
+		c, err := BeginConversion(m.home, Nested, Offer{Name: "a"}, m.optionsFor(0))
 		require.NoError(t, err)
-		err = c.disable()
-		require.Equal(t, err != nil, holdsEtcd(m.home, EtcdDir), "with %d free bytes: %v", free, err)
+		err = c.disable(testTime)
+		require.Equal(t, err == nil, hasPlaceholder(m.home), "with %d free bytes: %v", free, err)
+		require.NotEqual(t, refusesEtcd(m.home), holdsEtcd(m.home, EtcdDir), "with %d free bytes: %v", free, err)
 	}
 }

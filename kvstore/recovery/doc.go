@@ -55,5 +55,6 @@
 //	later.go     access that was revoked after the restored point
 //	restart.go   discarding an interrupted restore
 //	conversion.go  restoring the directories of a stopped etcd cluster in place
+//	layout.go      where a node's files are in such a directory, and how etcd is locked out
 //	offers.go      whether one of these directories holds everything, and which
 package recovery

@@ -3,7 +3,9 @@
 //
 //	directory                    with a configuration file   with etcd's flags
 //	holds etcd's data            refuse                      Convert
+//	holds a node in "member"     refuse                      as below, for the files in "member"
 //	holds a log                  Resume                      Resume, unless the node has never joined a cluster
+//	only --wal-dir holds a log                               set the log aside, and continue as if empty
 //	empty, remains of etcd                                   refuse
 //	empty, a cluster responds                                Join if it has a place for the node, or else refuse
 //	empty, may bootstrap         Bootstrap                   Bootstrap
@@ -65,11 +67,29 @@ type Directory struct {
 	HasFiles bool
 	// EtcdData is the path of a directory on which etcd could start, or empty.
 	EtcdData string
+	// InMember is true if recovery.EtcdDir holds a node's files or its placeholder. BesideMember is true if the data
+	// directory itself does. Neither counts a log in a directory of its own.
+	InMember, BesideMember bool
 	// Converting is the result of recovery.Converting.
 	Converting bool
 	// KeptEtcdData is true if a conversion has left recovery.DisabledEtcdDir. EtcdLog is true if the log
 	// directory holds etcd's write-ahead log.
 	KeptEtcdData, EtcdLog bool
+}
+
+// Layout returns the layout of a node with etcd's flags. Existing files keep theirs. Otherwise the layout is the one
+// that release 0.4.0 can use only if held is true, which means that the operator holds the protocol version.
+func (d *Directory) Layout(held bool) recovery.Layout {
+	if !d.InMember && (d.BesideMember || held) {
+		return recovery.Flat
+	}
+	return recovery.Nested
+}
+
+// Emptied reports whether the node is new, or recovery.EtcdDir was removed. Such a node is empty even if a
+// separate log or recovery.DisabledEtcdDir remains, because using either would bring back data that an operator has deleted.
+func (d *Directory) Emptied() bool {
+	return !d.InMember && !d.BesideMember && d.EtcdData == "" && !d.Converting
 }
 
 // Action is the way in which a node starts.
@@ -91,7 +111,8 @@ type Decision struct {
 	// ExplicitBootstrap and ListenFirst are the values of the fields of core.Config.
 	ExplicitBootstrap bool
 	ListenFirst       time.Duration
-	// SetAside is true if the blank files must be set aside first, because they have another Name or ClusterID.
+	// SetAside is true if the node's files must be set aside first. They are either blank and have another Name or
+	// ClusterID, or they are the log of an emptied node.
 	SetAside bool
 }
 
@@ -110,7 +131,13 @@ func Decide(c Config, d Directory, peers []recovery.Peer) (Decision, error) {
 	case c.EtcdFlags:
 		return decideLikeEtcd(c, d, peers, decision)
 	case d.EtcdData != "":
-		return decision, EtcdDataError(d.Path, d.EtcdData)
+		// The node would ignore the files, and present an empty cluster to clients that expect their data.
+		return decision, fmt.Errorf("%s is a data directory of etcd (it contains %s). Next: to convert it, start all members "+
+			"with etcd's flags as in docs/guides/etcd-binary.md. Otherwise give the node a directory of its own, and "+
+			"move the data with a snapshot: see docs/guides/migrating-from-etcd.md", d.Path, d.EtcdData)
+	case d.InMember:
+		return decision, fmt.Errorf("%s is the data directory of a node with etcd's flags, whose files are in %s. Next: "+
+			"set home to that directory", d.Path, filepath.Join(d.Path, recovery.EtcdDir))
 	case d.ClusterID != "":
 		decision.Action = Resume
 	case c.Existing:
@@ -121,15 +148,12 @@ func Decide(c Config, d Directory, peers []recovery.Peer) (Decision, error) {
 	return decision, nil
 }
 
-// EtcdDataError returns the refusal of the directory dir, which contains etcd's files at path. A node would ignore
-// them, and present an empty cluster to clients that expect their data.
-func EtcdDataError(dir, path string) error {
-	return fmt.Errorf("%s is a data directory of etcd (it contains %s). Next: to convert it, start all members "+
-		"with etcd's flags as in docs/guides/etcd-binary.md. Otherwise give the node a directory of its own, and "+
-		"move the data with a snapshot: see docs/guides/migrating-from-etcd.md", dir, path)
-}
-
 func decideLikeEtcd(c Config, d Directory, peers []recovery.Peer, decision Decision) (Decision, error) {
+	staleLog := d.Emptied() && d.HasFiles // also if a crash has interrupted an earlier attempt to set it aside
+	if staleLog {
+		d.ClusterID = ""
+		d.OnlyMember = false
+	}
 	decision.ClusterID = cmp.Or(d.ClusterID, c.ClusterID) // etcd ignores the token once it has data
 	// A Deployment passes the name of its pod, which changes at each restart. In a larger cluster, another name
 	// suggests the disk of another member, and opening the log fails.
@@ -142,11 +166,11 @@ func decideLikeEtcd(c Config, d Directory, peers []recovery.Peer, decision Decis
 		decision.ExplicitBootstrap = true // the flags of a cluster's first member often name only that member
 	case d.ClusterID != "" && !d.Blank:
 		decision.Action = Resume
-	case d.KeptEtcdData && !d.HasFiles:
+	case d.KeptEtcdData && d.BesideMember && !d.HasFiles:
 		return decision, fmt.Errorf("%s holds etcd's data from before a conversion, but the node has no files of its own. "+
 			"Next: to join the running members, move it away. To use that data, go back as in docs/guides/etcd-binary.md",
 			filepath.Join(d.Path, recovery.DisabledEtcdDir))
-	case d.EtcdLog && !d.HasFiles:
+	case d.EtcdLog && !d.KeptEtcdData && !d.HasFiles:
 		return decision, fmt.Errorf("%s holds etcd's log, but %s has no database. Next: check that its disk is mounted. "+
 			"To start this member empty, move the log away", d.LogPath, d.Path)
 	case !c.Alone && len(peers) == 0:
@@ -157,7 +181,7 @@ func decideLikeEtcd(c Config, d Directory, peers []recovery.Peer, decision Decis
 		}
 		decision.ClusterID = c.ClusterID
 		decision, err := decideForEmptyNode(c, peers, decision)
-		decision.SetAside = d.Blank && (decision.ClusterID != d.ClusterID || decision.Name != d.Name)
+		decision.SetAside = staleLog || d.Blank && (decision.ClusterID != d.ClusterID || decision.Name != d.Name)
 		return decision, err
 	}
 	return decision, nil

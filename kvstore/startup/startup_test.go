@@ -45,10 +45,12 @@ func TestDecide_FollowsTheDirectory(t *testing.T) {
 		"file, log":          {config: file, directory: Directory{ClusterID: "ours"}, want: Resume},
 		"file, etcd's data":  {config: file, directory: Directory{EtcdData: "wal"}, refusal: "data directory of etcd"},
 		"flags, empty":       {config: etcdConfig(stateNew), want: Wait},
-		"flags, log":         {config: etcdConfig(nil), directory: Directory{ClusterID: "x", KeptEtcdData: true}, want: Resume},
+		"flags, log":         {config: etcdConfig(nil), directory: Directory{ClusterID: "x", InMember: true, HasFiles: true, KeptEtcdData: true}, want: Resume},
 		"flags, etcd's data": {config: etcdConfig(nil), directory: Directory{EtcdData: "wal"}, want: Convert},
 		"flags, converting":  {config: etcdConfig(nil), directory: Directory{ClusterID: "x", Converting: true}, want: Convert},
-		"flags, kept data":   {config: etcdConfig(nil), directory: Directory{KeptEtcdData: true}, refusal: "before a conversion"},
+		"flags, kept data":   {config: etcdConfig(nil), directory: Directory{KeptEtcdData: true, BesideMember: true}, refusal: "before a conversion"},
+		"flags, emptied":     {config: etcdConfig(nil), directory: Directory{KeptEtcdData: true, EtcdLog: true}, want: Wait},
+		"file, nested":       {config: file, directory: Directory{InMember: true}, refusal: "set home to"},
 		"flags, etcd's log":  {config: etcdConfig(nil), directory: Directory{EtcdLog: true}, refusal: "holds etcd's log"},
 		"flags, set aside":   {config: etcdConfig(nil), directory: Directory{KeptEtcdData: true, HasFiles: true}, want: Wait},
 	} {
@@ -59,6 +61,27 @@ func TestDecide_FollowsTheDirectory(t *testing.T) {
 		}
 		require.NoError(t, err, name)
 		require.Equal(t, test.want, decision.Action, name)
+	}
+}
+
+func TestDecide_SetsTheSeparateLogOfAnEmptiedNodeAside(t *testing.T) {
+	c := Config{Name: "c", ClusterID: "ours", EtcdFlags: true, Alone: true}
+	for _, d := range []Directory{{ClusterID: "x", Name: "old", OnlyMember: true, HasFiles: true}, {HasFiles: true}} {
+		decision, err := Decide(c, d, nil)
+		require.NoError(t, err)
+		require.Equal(t, Decision{Action: Bootstrap, Name: "c", ClusterID: "ours", SetAside: true}, decision)
+	}
+}
+
+func TestLayout_DependsOnTheHoldOnlyWithoutFiles(t *testing.T) {
+	for d, want := range map[Directory][2]recovery.Layout{
+		{}:                                   {recovery.Nested, recovery.Flat},
+		{EtcdData: "member"}:                 {recovery.Nested, recovery.Flat},
+		{BesideMember: true}:                 {recovery.Flat, recovery.Flat},
+		{InMember: true}:                     {recovery.Nested, recovery.Nested},
+		{InMember: true, BesideMember: true}: {recovery.Nested, recovery.Nested},
+	} {
+		require.Equal(t, want, [2]recovery.Layout{d.Layout(false), d.Layout(true)}, "%+v", d)
 	}
 }
 

@@ -239,6 +239,7 @@ func TestTheGuideContainsTheExamples(t *testing.T) {
 func TestOpen_RefusesADataDirectoryOfEtcd(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, os.MkdirAll(filepath.Join(dir, "member", "snap"), 0o700))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "member", "snap", "db"), []byte("etcd"), 0o600))
 	_, err := node.Open(t.Context(), node.Config{Dir: dir})
 	require.ErrorContains(t, err, "migrating-from-etcd.md")
 }

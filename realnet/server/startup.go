@@ -1,8 +1,12 @@
 package server
 
 import (
+	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
@@ -17,7 +21,7 @@ import (
 func (c *Config) decideStart() error {
 	d := startup.Directory{Path: c.Home}
 	if c.Disk == nil {
-		d.EtcdData = FindEtcdData(c.Home)
+		d = ExamineDataDir(c.Home)
 	}
 	if log, err := c.logDisk(); err == nil { // opening the log reports the error
 		d.ClusterID, d.Name = tlog.Owner(log, ".")
@@ -32,23 +36,37 @@ func (c *Config) decideStart() error {
 	return err
 }
 
-// FindEtcdData returns the path of etcd's log or database in the data directory dir, or "" if there is neither.
-func FindEtcdData(dir string) string {
-	for _, name := range []string{"wal", "snap"} {
-		path := filepath.Join(dir, recovery.EtcdDir, name)
-		if _, err := os.Stat(path); err == nil {
-			return path
-		}
+// ExamineDataDir returns the facts about the directory "member" in dir, which are the fields EtcdData and InMember.
+func ExamineDataDir(dir string) startup.Directory {
+	d := startup.Directory{Path: dir}
+	database := filepath.Join(dir, recovery.EtcdDatabase)
+	hasPlaceholder := isPlaceholder(database)
+	etcdLogs, _ := fs.Glob(os.DirFS(dir), recovery.EtcdLogDir+"/*.wal") // the pattern is valid
+	if _, err := os.Lstat(database); err == nil && !hasPlaceholder || len(etcdLogs) > 0 {
+		d.EtcdData = filepath.Join(dir, recovery.EtcdDir)
 	}
-	return ""
+	entries, _ := os.ReadDir(filepath.Join(dir, recovery.EtcdDir)) // opening the node's files reports the error
+	d.InMember = hasPlaceholder || slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
+		return tlog.HoldsState(e.Name()) || strings.HasSuffix(e.Name(), ".db")
+	})
+	return d
 }
 
-// RefuseEtcdDir returns an error if dir is a data directory of etcd (see startup.EtcdDataError).
-func RefuseEtcdDir(dir string) error {
-	if path := FindEtcdData(dir); path != "" {
-		return startup.EtcdDataError(dir, path)
+func isPlaceholder(path string) bool {
+	f, err := os.Open(path)
+	if err != nil {
+		return false
 	}
-	return nil
+	defer f.Close()
+	header, _ := io.ReadAll(io.LimitReader(f, int64(len(recovery.PlaceholderHeader)))) // a short header differs
+	return string(header) == recovery.PlaceholderHeader
+}
+
+// RefuseEtcdDir returns an error if dir cannot be the home of a node, because its directory "member" holds the data
+// of etcd or of a node with etcd's flags.
+func RefuseEtcdDir(dir string) error {
+	_, err := startup.Decide(startup.Config{}, ExamineDataDir(dir), nil)
+	return err
 }
 
 // startupTarget is the log position that a node must reach after startup before its state is

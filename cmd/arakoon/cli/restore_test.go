@@ -337,7 +337,7 @@ func TestEtcdDirectory_IsRefusedAndLeftUnchanged(t *testing.T) {
 	t.Parallel()
 	m := newMachines(t)
 	m.writeConfig(fileOf("", 0), 0)
-	m.ok("m10", "mkdir -p data/member/wal")
+	m.ok("m10", "mkdir -p data/member/wal/0.wal")
 	for _, line := range []string{"arakoon server --node arakoon_0", "arakoon restore etcd.db"} {
 		require.Contains(t, m.exits(term.ExitConfig, "m10", line), "migrating-from-etcd.md")
 	}

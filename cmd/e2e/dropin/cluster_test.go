@@ -238,7 +238,7 @@ func TestEtcdRefusesOurDirectory(t *testing.T) {
 		case <-etcd.process.Exited():
 		case <-time.After(timeout):
 		}
-		require.Contains(t, etcd.log(), "not a directory")
+		require.Contains(t, etcd.log(), "invalid database")
 		require.Error(t, etcd.process.Running())
 		start(m)
 		require.Equal(t, "key\nvalue", m.etcdctl("get", "key"))
@@ -316,16 +316,16 @@ func restoreAndWait(all []*member, snapshot string) {
 	file = strings.Replace(file, "etcd-cluster", "token", 1)
 	for i, m := range all {
 		m.process.Kill()
-		home := filepath.Join(dir, m.name)
-		require.NoError(t, os.Mkdir(home, 0o700))
-		m.set("DATA_DIR="+home, "INITIAL_CLUSTER_STATE=existing")
-		file = harness.EditSection(file, m.name, strings.NewReplacer("/var/lib/arakoon", home, fmt.Sprint("10.0.0.", i+1), "127.0.0.1",
+		m.dir = filepath.Join(dir, m.name)
+		require.NoError(t, os.MkdirAll(m.memberDir(), 0o700))
+		m.set("DATA_DIR="+m.dir, "INITIAL_CLUSTER_STATE=existing")
+		file = harness.EditSection(file, m.name, strings.NewReplacer("/var/lib/etcd", m.dir, fmt.Sprint("10.0.0.", i+1), "127.0.0.1",
 			"2379", strings.Split(m.clients, ":")[2], "2380", strings.Split(m.peers, ":")[2]).Replace)
 	}
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "cluster.ini"), []byte(file), 0o644))
 	_, err = harness.Output(dir, harness.Binary(t), "restore", snapshot, "--config", "cluster.ini", "--node", first.name)
 	require.NoError(t, err)
-	require.FileExists(t, filepath.Join(dir, first.name, "member"))
+	first.requirePlaceholder()
 
 	first.launch()
 	require.NoError(t, first.process.Poll(t.Context(), timeout, func() error {

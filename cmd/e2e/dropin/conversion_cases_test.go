@@ -175,7 +175,7 @@ func convertAndUndo(t *testing.T, release etcdcluster.Release, separateWAL bool)
 	converted := s.digests("")
 	launchAs(release.Etcd(t), s.members...)
 	for _, m := range s.members {
-		m.requireFailure("not a directory")
+		m.requireFailure("invalid database")
 	}
 	require.Equal(t, converted, s.digests(""))
 
@@ -230,6 +230,7 @@ func TestRemainsOfEtcdNeverYieldAnEmptyStore(t *testing.T) {
 	m := s.members[0]
 	kept := filepath.Join(m.dir, "member.etcd")
 	require.NoError(t, os.Rename(filepath.Join(m.dir, "member"), kept))
+	require.NoError(t, os.WriteFile(m.memberDir(), nil, 0o600)) // the layout of release 0.4.0
 	s.launchArakoon(m)
 	m.requireFailure("from before a conversion")
 

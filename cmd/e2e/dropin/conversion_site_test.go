@@ -254,7 +254,7 @@ func (s *site) requireConverted(before []map[string]string) {
 			}
 		}
 		require.Equal(s.t, original, kept)
-		require.FileExists(s.t, filepath.Join(s.members[i].dir, "member"))
+		s.members[i].requirePlaceholder()
 	}
 	var want []string
 	for _, m := range s.members {

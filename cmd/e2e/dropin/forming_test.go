@@ -24,7 +24,7 @@ import (
 // blockCopy keeps the member from copying the data, with a directory in the way of the file that it would write. The
 // member first needs that name to create its empty store.
 func (m *member) blockCopy(ctx context.Context) {
-	store := filepath.Join(m.dir, m.name+".db")
+	store := m.memberDir(m.name + ".db")
 	for harness.Sleep(ctx, time.Millisecond) == nil {
 		if _, err := os.Stat(store); err == nil && os.Mkdir(store+".part", 0o700) == nil {
 			return

@@ -29,16 +29,37 @@ import (
 
 // examineDirectory gathers the facts about the node's directories that do not depend on its configuration.
 func (s *settings) examineDirectory() startup.Directory {
-	d := startup.Directory{Path: s.dataDir(), LogPath: s.tlogDir(), EtcdData: server.FindEtcdData(s.dataDir())}
+	d := server.ExamineDataDir(s.dataDir())
+	d.BesideMember = s.hasFlatFiles()
+	s.layout = d.Layout(false) // the hold matters only if there are no files to examine
+	d.LogPath = s.tlogDir()
 	if log, err := offline.Open(s.tlogDir(), ""); err == nil {
 		d.ClusterID, d.Name = tlog.Owner(log, ".")
 		d.Blank = tlog.Blank(log, ".")
+	}
+	if home, err := offline.Open(s.dataDir(), ""); err == nil {
+		d.Converting, _ = recovery.Converting(home) // beforeStart reports the error
 	}
 	_, err := os.Lstat(filepath.Join(s.dataDir(), recovery.DisabledEtcdDir))
 	d.KeptEtcdData = err == nil
 	logs, _ := fs.Glob(os.DirFS(s.tlogDir()), "*.wal") // the pattern is valid
 	d.EtcdLog = len(logs) > 0
 	return d
+}
+
+// hasFlatFiles reports whether the data directory itself holds files of the node. Anything named "member" but a
+// directory counts as one. That includes a link to a missing volume, which offline.LockOutEtcd refuses.
+func (s *settings) hasFlatFiles() bool {
+	member := filepath.Join(s.dataDir(), recovery.EtcdDir)
+	_, err := os.Lstat(member)
+	if target, _ := os.Stat(member); err == nil && (target == nil || !target.IsDir()) {
+		return true
+	}
+	var storedName string // the node may have kept it, and its store is named after it
+	if log, err := offline.Open(s.walDir(), ""); err == nil {
+		_, storedName = tlog.Owner(log, ".")
+	}
+	return offline.HasFiles(&config.Node{Name: cmp.Or(storedName, s.get("name")), Home: s.dataDir(), TLogDir: s.dataDir()})
 }
 
 // examineNodeFiles adds the facts about the files of the node that cfg describes.
@@ -89,7 +110,7 @@ func (s *settings) beforeStart(a *term.App, cfg *config.Config, log *slog.Logger
 	cfg.ClusterID = decision.ClusterID
 	cfg.ExplicitBootstrap = decision.ExplicitBootstrap
 	if decision.SetAside {
-		if err := s.setBlankFilesAside(cfg); err != nil {
+		if err := s.setFilesAside(cfg, log); err != nil {
 			return nil, err
 		}
 	}
@@ -131,10 +152,17 @@ func (s *settings) awaitDecision(ctx context.Context, cfg *config.Config, progre
 	return decision, ctx.Err()
 }
 
-// setBlankFilesAside renames the files that an earlier start has created under another name or token.
-func (s *settings) setBlankFilesAside(cfg *config.Config) error {
+// setFilesAside renames the log of an emptied node, or the blank files that an earlier start has created under
+// another name or token.
+func (s *settings) setFilesAside(cfg *config.Config, log *slog.Logger) error {
+	suffix := ".aside-blank"
+	if s.directory.Emptied() {
+		suffix = ".aside-emptied"
+		log.Warn(fmt.Sprintf("the node starts empty, because %s has no data. Its former log is kept as %s",
+			s.dataDir(), filepath.Join(s.tlogDir(), "*"+suffix)))
+	}
 	owner := cfg.Nodes[0]
-	owner.Name = s.directory.Name
+	owner.Name = cmp.Or(s.directory.Name, owner.Name)
 	rc, err := server.ConfigOf(cfg, &owner)
 	if err != nil {
 		return err
@@ -147,7 +175,7 @@ func (s *settings) setBlankFilesAside(cfg *config.Config) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(replica.RenameAside(files, ".aside-blank"), lock.Unlock())
+	return errors.Join(replica.RenameAside(files, suffix), lock.Unlock())
 }
 
 // useSpelling makes the node, whose address is own, advertise the hosts of the recorded address instead, unless
@@ -189,7 +217,7 @@ func (p *progressLog) report(state string) {
 func explainConversion(err error, dir string, home disk.Disk) error {
 	state := "Nothing was changed"
 	switch begun, _ := recovery.Converting(home); { // the directory was readable a moment ago
-	case server.FindEtcdData(dir) == "":
+	case server.ExamineDataDir(dir).EtcdData == "":
 		state = "The conversion has begun, and docs/guides/etcd-binary.md explains how to go back to etcd"
 	case begun:
 		state = "etcd can still start on the directory"
@@ -202,10 +230,10 @@ func explainConversion(err error, dir string, home disk.Disk) error {
 }
 
 func (s *settings) lockOutEtcd(log *slog.Logger) error {
-	created, err := offline.LockOutEtcd(s.dataDir())
-	if created && s.directory.ClusterID != "" {
+	created, err := offline.LockOutEtcd(s.dataDir(), s.layout)
+	if created && s.directory.BesideMember {
 		log.Warn(fmt.Sprintf("the node keeps its data although %s/member was missing, as it is after an upgrade from "+
-			"0.3.0. Unlike with etcd, only removing the whole directory empties a member", s.dataDir()))
+			"0.3.0. In the layout of releases up to 0.4.0, only removing the whole directory empties a member", s.dataDir()))
 	}
 	return err
 }

@@ -7,14 +7,17 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"runtime"
 	"slices"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
 	"github.com/openvstorage/arakoon-go/cmd/internal/serve"
 	"github.com/openvstorage/arakoon-go/cmd/internal/term"
 	"github.com/openvstorage/arakoon-go/docs"
+	"github.com/openvstorage/arakoon-go/kvstore/recovery"
 	"github.com/openvstorage/arakoon-go/kvstore/startup"
 	"github.com/openvstorage/arakoon-go/realnet/address"
 	"github.com/openvstorage/arakoon-go/realnet/config"
@@ -49,6 +52,8 @@ mapped, ignored or refused. The global flags of arakoon do not apply.`,
 			if err != nil {
 				return term.WithExitCode(term.ExitConfig, term.WithFileAdvice(err))
 			}
+			// A node that is refused must not leave an empty "member", which scripts would take for data.
+			defer func() { _ = syscall.Rmdir(filepath.Join(s.dataDir(), recovery.EtcdDir)) }() // fails unless it is empty
 			without := s.list("bootstrap-without")
 			return serve.RunNode(a, &serve.NodeOptions{Name: cfg.Nodes[0].Name, Without: without, Etcd: &serve.EtcdOptions{
 				Config: cfg, Warnings: s.warnings, Container: inContainer(),
@@ -64,7 +69,7 @@ func prepare(s *settings) (*config.Config, error) {
 	d := &s.directory
 	*d = s.examineDirectory()
 	m := machine{
-		hasData:      d.ClusterID != "" && !d.Blank || d.EtcdData != "" || d.KeptEtcdData,
+		hasData:      !d.Emptied() && (d.ClusterID != "" && !d.Blank || d.EtcdData != "" || d.KeptEtcdData),
 		sameEndpoint: address.SameResolvedEndpoint,
 	}
 	m.hostname, _ = os.Hostname() // cannot fail on Linux and macOS
@@ -83,7 +88,7 @@ func prepare(s *settings) (*config.Config, error) {
 }
 
 func (s *settings) createFiles() error {
-	err := cmp.Or(safepath.MkdirAll(s.dataDir(), 0o700), safepath.MkdirAll(s.tlogDir(), 0o700))
+	err := cmp.Or(safepath.MkdirAll(s.home(), 0o700), safepath.MkdirAll(s.tlogDir(), 0o700))
 	for i := 0; err == nil && i < len(s.selfSigned); i++ {
 		err = s.selfSigned[i].create()
 	}

@@ -3,7 +3,7 @@ package etcdflags
 import (
 	"context"
 	"crypto/rand"
-	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -51,13 +51,12 @@ type conversion struct {
 func (c *conversion) run(ctx context.Context) error {
 	s := c.settings
 	path := filepath.Join(s.dataDir(), recovery.DisabledEtcdDir)
-	if _, err := os.Lstat(path); err == nil && !c.disabled {
-		return errors.New("the directory holds both member and member.etcd, which an earlier conversion has kept. " +
-			"Next: find out which holds your data with etcdutl snapshot status DIRECTORY/snap/db, name it member, and move " +
-			"everything else to a safe place. To keep data that Arakoon has written instead, move both away")
-	}
 	if !c.disabled {
 		path = filepath.Join(s.dataDir(), recovery.EtcdDir)
+	}
+	if target, err := os.Readlink(path); err == nil && !c.disabled {
+		return fmt.Errorf("%s is a link to %s, and the converted data would not be on that volume. Next: pass a "+
+			"--data-dir on that volume that contains the directory under the name member", path, target)
 	}
 	progress := func(step recovery.Step, _, _ int64) error {
 		c.reportStep(stepNames[step])
@@ -87,7 +86,7 @@ func (c *conversion) run(ctx context.Context) error {
 	offer.Name = rc.Name
 	offer.Address = rc.Nodes[0].LogAddress()
 	offer.Disabled = c.disabled
-	state, err := recovery.BeginConversion(c.home, offer, recovery.RestoreOptions{
+	state, err := recovery.BeginConversion(c.home, s.layout, offer, recovery.RestoreOptions{
 		Backup: recovery.FromKeySpace(db), Files: files, ClusterID: c.cfg.ClusterID,
 		Store: datafile.RecoveryOptions(c.app, c.cfg), Progress: progress,
 	})
@@ -135,6 +134,8 @@ func (c *conversion) exchange(ctx context.Context, state *recovery.Conversion, r
 		case verdict.ClusterID != "":
 			c.cfg.ClusterID = verdict.ClusterID
 			c.log.Info("starting in the converted cluster. etcd's files are kept in " + recovery.DisabledEtcdDir)
+			c.log.Warn(recovery.EtcdDatabase + " no longer holds the data, so a copy of it is no backup. " +
+				"Next: make sure that your backups use etcdctl snapshot save")
 			return nil
 		}
 		c.reportStep(describeWait(verdict, state.Offer.Restored))

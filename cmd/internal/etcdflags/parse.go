@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/openvstorage/arakoon-go/kvstore/recovery"
 	"github.com/openvstorage/arakoon-go/kvstore/startup"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
@@ -21,6 +22,7 @@ type settings struct {
 	lists      map[string][]string // the elements of each list in a configuration file
 	selfSigned []selfSigned        // certificates that must be created
 	directory  startup.Directory   // set by prepare
+	layout     recovery.Layout     // set by translate
 	warnings   []string
 	err        error // the first error
 }

@@ -32,11 +32,13 @@ var logLevels = map[string]slog.Level{
 
 func (s *settings) dataDir() string { return cmp.Or(s.get("data-dir"), s.get("name")+".etcd") }
 
-func (s *settings) tlogDir() string { return cmp.Or(s.walDir(), s.dataDir()) }
+func (s *settings) home() string { return filepath.Join(s.dataDir(), string(s.layout)) }
+
+func (s *settings) tlogDir() string { return cmp.Or(s.walDir(), s.home()) }
 
 // walDir returns the value of --wal-dir, or "" if it names etcd's default, which a conversion renames.
 func (s *settings) walDir() string {
-	if filepath.Clean(s.get("wal-dir")) == filepath.Join(s.dataDir(), recovery.EtcdDir, "wal") {
+	if filepath.Clean(s.get("wal-dir")) == filepath.Join(s.dataDir(), recovery.EtcdLogDir) {
 		return ""
 	}
 	return s.get("wal-dir")
@@ -71,16 +73,32 @@ func (s *settings) translate(m machine) (*config.Config, error) {
 	s.translateTLS(cfg, m.hostname)
 	s.translateClientURLs(cfg, m.hostname)
 	s.translateMembers(cfg, m)
+	s.chooseDirectories(cfg)
 	return cfg, s.err
 }
 
-// localNode returns the local node without its addresses and certificates.
+// chooseDirectories sets the layout and the directories of the local node. They depend on s.directory, and on the
+// settings in cfg, which must be complete.
+func (s *settings) chooseDirectories(cfg *config.Config) {
+	held := cfg.MaxProtocolVersion != 0 && cfg.MaxProtocolVersion < core.Version
+	s.layout = s.directory.Layout(held)
+	if held && s.layout == recovery.Nested {
+		s.warn("the protocol version is held, but release 0.4.0 cannot use the existing files in %s", s.home())
+	}
+	n := &cfg.Nodes[0]
+	n.Home = s.home()
+	n.HeadDir = s.home()
+	n.LogDir = s.home()
+	n.TLogDir = s.tlogDir()
+	n.TLXDir = s.tlogDir()
+	n.CrashLogs = []string{filepath.Join(s.home(), n.Name)}
+}
+
+// localNode returns the local node without its directories, addresses and certificates.
 func (s *settings) localNode() config.Node {
 	n := config.Node{
-		Name: s.get("name"),
-		Home: s.dataDir(), HeadDir: s.dataDir(), LogDir: s.dataDir(), TLogDir: s.tlogDir(), TLXDir: s.tlogDir(),
-		CrashLogs: []string{filepath.Join(s.dataDir(), s.get("name"))},
-		LogLevel:  choose(s, "log-level", logLevels),
+		Name:     s.get("name"),
+		LogLevel: choose(s, "log-level", logLevels),
 		NodeSettings: config.NodeSettings{
 			EtcdFlags:    true,
 			NamesPeerURL: s.changed("initial-cluster"),

@@ -68,6 +68,9 @@ func (d *Directories) files(logDir, archive string, stores []string) (replica.Fi
 
 // Node opens the configured directories of n.
 func (d *Directories) Node(n *config.Node) (replica.Files, error) {
+	if err := server.RefuseEtcdDir(n.Home); err != nil {
+		return replica.Files{}, err
+	}
 	stores := []string{filepath.Join(n.StoreDir(), n.StoreFile())}
 	if head := filepath.Join(n.HeadDir, server.HeadFile); n.HeadDir != "" && !n.Witness && fileExists(head) {
 		stores = append(stores, head)

@@ -7,15 +7,17 @@ import (
 
 	"github.com/openvstorage/arakoon-go/kvstore/recovery"
 	"github.com/openvstorage/arakoon-go/realnet/osdisk"
+	"github.com/openvstorage/arakoon-go/realnet/server"
 )
 
-// LockOutEtcd makes etcd refuse to start on the directory of a node. It reports whether it has had to create the file
-// for that, and returns an error if anything but an empty directory has the file's name.
-func LockOutEtcd(dir string) (created bool, err error) {
+// LockOutEtcd makes etcd refuse to start on the data directory dir. It returns an error if the directory may hold data
+// of etcd. For the layout Flat, it reports whether it has had to create the placeholder.
+func LockOutEtcd(dir string, layout recovery.Layout) (created bool, err error) {
 	path := filepath.Join(dir, recovery.EtcdDir)
 	info, err := os.Lstat(path)
 	switch {
 	case err != nil: // the file is missing, or writing it reports the error
+	case layout == recovery.Nested && server.ExamineDataDir(dir).EtcdData == "":
 	case info.Mode().IsRegular():
 		return false, nil
 	case !info.IsDir() || os.Remove(path) != nil: // a link may lead to etcd's data on a volume that is not mounted
@@ -25,5 +27,13 @@ func LockOutEtcd(dir string) (created bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	return true, recovery.LockOutEtcd(home)
+	return layout == recovery.Flat, layout.LockOutEtcd(home)
+}
+
+// DataDirOf returns the data directory that a node with the given home has under etcd's flags, and its layout.
+func DataDirOf(home string) (string, recovery.Layout) {
+	if filepath.Base(home) == recovery.EtcdDir {
+		return filepath.Dir(filepath.Clean(home)), recovery.Nested
+	}
+	return home, recovery.Flat
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path/filepath"
 	"strconv"
 	"strings"
 
@@ -16,6 +17,8 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/tlog"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/kvstore/recovery"
+	"github.com/openvstorage/arakoon-go/realnet/server"
 )
 
 // inspectLog opens the transaction log in args or of o.node read-only, and prints the report that o selects.
@@ -42,7 +45,7 @@ func inspectLog(a *term.App, args []string, o inspectOptions) error {
 // argument or the configuration of the named node.
 func logDirs(a *term.App, args []string, node string) (dir, archive string, err error) {
 	if len(args) == 1 && node == "" {
-		return args[0], "", datafile.RefuseWrongKind(args[0], "a directory")
+		return logIn(args[0]), "", datafile.RefuseWrongKind(args[0], "a directory")
 	}
 	if len(args) == 1 || node == "" || connect.ConfigPath(a) == "" {
 		return "", "", term.UsageErrorf("specify one log: pass either its directory, or --config FILE and --node NAME")
@@ -51,7 +54,15 @@ func logDirs(a *term.App, args []string, node string) (dir, archive string, err 
 	if err != nil {
 		return "", "", err
 	}
-	return n.TLogDir, n.TLXDir, nil
+	return n.TLogDir, n.TLXDir, server.RefuseEtcdDir(n.TLogDir)
+}
+
+// logIn returns the directory of the log, which is below dir if that is the data directory of a node with etcd's flags.
+func logIn(dir string) string {
+	if server.ExamineDataDir(dir).InMember {
+		return filepath.Join(dir, recovery.EtcdDir)
+	}
+	return dir
 }
 
 func dumpLog(a *term.App, d *offline.Disk) error {

@@ -158,7 +158,7 @@ func loadNodeConfig(a *term.App) (*config.Config, error) {
 			"no configuration file specified: pass --config FILE, which lists the node's directories, " +
 				"or --cluster NAME for a colocated cluster. " +
 				"For a member that was started with etcd's flags, arakoon status -o ini prints the file while the node runs. " +
-				"Set home to its data directory, as in docs/guides/etcd-binary.md")
+				"Set home as in docs/guides/etcd-binary.md")
 	}
 	cfg, warnings, err := connect.LoadNodes(a, connect.ConfigPath(a))
 	a.PrintConfigWarnings(warnings)

@@ -274,7 +274,7 @@ func (r *restoreRun) run(ctx context.Context, files replica.Files) (err error) {
 		return err
 	}
 	if r.node.EtcdPort != 0 { // etcd may still be installed on this machine
-		if _, err := offline.LockOutEtcd(r.node.Home); err != nil {
+		if _, err := offline.LockOutEtcd(offline.DataDirOf(r.node.Home)); err != nil {
 			return err
 		}
 	}

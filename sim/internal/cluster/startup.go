@@ -51,7 +51,7 @@ func (n *Node) mayStart() bool {
 	n.updateConfigFile()
 	var dir startup.Directory
 	if !n.Ledger.Incarnation.IsZero() {
-		dir = startup.Directory{ClusterID: oracle.ClusterID, Name: n.Name(), HasFiles: true}
+		dir = startup.Directory{ClusterID: oracle.ClusterID, Name: n.Name(), HasFiles: true, InMember: w.Opts.EtcdFlags}
 		dir.Blank = n.Ledger.Genesis == nil && n.Ledger.InStore == 0
 	}
 	cfg := n.Config()
