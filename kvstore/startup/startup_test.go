@@ -138,7 +138,7 @@ func TestDecide_LeavesTheAddressToAClusterThatCannotReportIt(t *testing.T) {
 }
 
 func TestDecide_ANodeThatHasNeverJoinedFollowsItsCorrectedFlags(t *testing.T) {
-	blank := Directory{ClusterID: "mistake", Name: "c", Blank: true, HasFiles: true}
+	blank := Directory{ClusterID: "mistake", Name: "c", Blank: true, HasFiles: true, InMember: true}
 	decision, err := Decide(etcdConfig(stateNew), blank, []recovery.Peer{cluster("ours", place("c", "AT C"))})
 	require.NoError(t, err)
 	want := Decision{Action: Join, Name: "c", Address: "AT C", ClusterID: "ours", ExplicitBootstrap: true, SetAside: true}

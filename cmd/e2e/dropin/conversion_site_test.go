@@ -249,7 +249,7 @@ func (s *site) requireConverted(before []map[string]string) {
 	for i, kept := range s.digests("member.etcd") {
 		original := map[string]string{}
 		for path, digest := range before[i] {
-			if rest, found := strings.CutPrefix(path, "/member"); found {
+			if rest, found := strings.CutPrefix(path, "/member"); found && !strings.HasPrefix(rest, ".") {
 				original[rest] = digest
 			}
 		}

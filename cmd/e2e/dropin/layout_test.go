@@ -40,7 +40,7 @@ func TestScriptsSeeThatAMemberHasDataAndCannotRestoreItsPlaceholder(t *testing.T
 	require.Len(t, entries, 1)
 
 	forEachRelease(t, func(t *testing.T, release etcdcluster.Release) {
-		for _, args := range [][]string{{"status"}, {"restore", "--skip-hash-check"}} {
+		for _, args := range [][]string{{"status"}, {"restore", "--skip-hash-check", "--data-dir=restored"}} {
 			args = append([]string{"snapshot"}, append(args, m.memberDir("snap", "db"))...)
 			_, err := harness.Output(t.TempDir(), release.Etcdutl(t), args...)
 			require.ErrorContains(t, err, "invalid database")
