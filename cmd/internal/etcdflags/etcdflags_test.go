@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
@@ -24,6 +25,17 @@ func translated(t *testing.T, line string, environ ...string) (cfg *config.Confi
 	require.NoError(t, err)
 	cfg, err = s.translate(machine{hostname: "box"})
 	return cfg, strings.Join(s.warnings, "\n"), err
+}
+
+func TestAHeldProtocolVersionSelectsTheLayoutOfThePreviousRelease(t *testing.T) {
+	for version, home := range map[uint8]string{0: "d/member", core.Version: "d/member", core.Version - 1: "d"} {
+		s, err := parse([]string{"--data-dir=d", "--wal-dir=d/member/wal"}, nil)
+		require.NoError(t, err)
+		cfg := &config.Config{Settings: config.Settings{MaxProtocolVersion: version}, Nodes: make([]config.Node, 1)}
+		s.chooseDirectories(cfg)
+		assert.Equal(t, home, cfg.Nodes[0].Home)
+		assert.Equal(t, home, cfg.Nodes[0].TLogDir)
+	}
 }
 
 func TestHistoryIsKeptUnlessAFlagLimitsIt(t *testing.T) {
@@ -51,7 +63,7 @@ func TestFlagsOverrideVariablesAndEveryAdjustmentIsLogged(t *testing.T) {
 		"ETCD_INITIAL_CLUSTER_STATE=existing")
 	require.NoError(t, err)
 	assert.True(t, cfg.ExplicitBootstrap)
-	assert.Equal(t, "a.etcd", cfg.Nodes[0].Home)
+	assert.Equal(t, "a.etcd/member", cfg.Nodes[0].Home)
 	assert.Equal(t, []string{"http://box:1"}, cfg.Nodes[0].EtcdURLs)
 	assert.Equal(t, 5*time.Second, cfg.Nodes[0].EtcdProgress)
 	assert.Equal(t, []uint16{tls.TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256}, cfg.TLS.Protocol.Suites)

@@ -25,7 +25,7 @@ const experimental = "experimental-"
 // groups lists all flags of etcd 3.5 to 3.7. A flag that restricts access must never be ignored.
 var groups = []group{
 	{mapped, "name=default", "The name of the node. The only member of a cluster keeps the name in its files."},
-	{mapped, "data-dir wal-dir", "The options home and tlog_dir. The data of a stopped etcd is converted."},
+	{mapped, "data-dir wal-dir", "The option home is the directory member within --data-dir, and tlog_dir is --wal-dir. The data of a stopped etcd is converted."},
 	{mapped, "config-file", "A YAML file that replaces all other flags and variables."},
 	{mapped, "listen-client-urls=http://localhost:2379 listen-client-http-urls",
 		"Each URL serves both gRPC and HTTP. Its scheme is http, https, unix or unixs."},
