@@ -70,6 +70,9 @@ func CheckDirs(n *config.Node) error {
 		if err := server.RefuseEtcdDir(d.path); err != nil && !n.EtcdFlags {
 			return term.WithExitCode(term.ExitConfig, err)
 		}
+		if parent := filepath.Dir(d.path); n.EtcdFlags && server.ExamineDataDir(parent).EtcdData == d.path {
+			d.path = parent // a conversion leaves etcd's directory untouched, and creates the home in its place
+		}
 		if err := probeDir(d.path); err != nil {
 			return term.WithExitCode(d.code, term.WithFileAdvice(fmt.Errorf("cannot write to the %s of node %s: %w",
 				d.key, n.Name, err)))
