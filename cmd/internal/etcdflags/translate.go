@@ -88,17 +88,18 @@ func (s *settings) chooseDirectories(cfg *config.Config) {
 	n := &cfg.Nodes[0]
 	n.Home = s.home()
 	n.HeadDir = s.home()
-	n.LogDir = s.home()
 	n.TLogDir = s.tlogDir()
 	n.TLXDir = s.tlogDir()
-	n.CrashLogs = []string{filepath.Join(s.home(), n.Name)}
 }
 
-// localNode returns the local node without its directories, addresses and certificates.
+// localNode returns the local node without its addresses and certificates. Its directories are provisional until
+// chooseDirectories has run, and serve to check other settings against the whole data directory.
 func (s *settings) localNode() config.Node {
 	n := config.Node{
-		Name:     s.get("name"),
-		LogLevel: choose(s, "log-level", logLevels),
+		Name: s.get("name"),
+		Home: s.dataDir(), HeadDir: s.dataDir(), LogDir: s.dataDir(), TLogDir: s.tlogDir(), TLXDir: s.tlogDir(),
+		CrashLogs: []string{filepath.Join(s.dataDir(), s.get("name"))},
+		LogLevel:  choose(s, "log-level", logLevels),
 		NodeSettings: config.NodeSettings{
 			EtcdFlags:    true,
 			NamesPeerURL: s.changed("initial-cluster"),
