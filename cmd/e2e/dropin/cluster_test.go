@@ -238,7 +238,7 @@ func TestEtcdRefusesOurDirectory(t *testing.T) {
 		case <-etcd.process.Exited():
 		case <-time.After(timeout):
 		}
-		require.Contains(t, etcd.log(), "not a directory")
+		require.Contains(t, etcd.log(), "invalid database")
 		require.Error(t, etcd.process.Running())
 		start(m)
 		require.Equal(t, "key\nvalue", m.etcdctl("get", "key"))
@@ -312,12 +312,12 @@ func restoreAndWait(all []*member, snapshot string) {
 	dir := harness.Dir(t)
 	for _, m := range all {
 		m.process.Kill()
-		m.set("DATA_DIR="+filepath.Join(dir, m.name), "INITIAL_CLUSTER_STATE=existing")
+		m.dir = filepath.Join(dir, m.name)
+		m.set("DATA_DIR="+m.dir, "INITIAL_CLUSTER_STATE=existing")
 	}
 	out, err := runWith(t, first.env, "restore", snapshot)
 	require.NoError(t, err, out)
-	_, err = os.Stat(filepath.Join(dir, first.name, "member"))
-	require.NoError(t, err)
+	first.requirePlaceholder()
 
 	first.launch()
 	require.NoError(t, first.process.Poll(t.Context(), timeout, func() error {

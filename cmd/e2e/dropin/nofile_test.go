@@ -71,7 +71,7 @@ func TestAConvertedClusterIsBackedUpRestoredAndRecoveredWithoutAFile(t *testing.
 	}
 	empty := func(members ...*member) {
 		for _, m := range members {
-			require.NoError(t, os.RemoveAll(m.dir))
+			require.NoError(t, os.RemoveAll(m.memberDir()))
 			m.set("INITIAL_CLUSTER_STATE=existing")
 		}
 	}
@@ -106,6 +106,7 @@ func TestAConvertedClusterIsBackedUpRestoredAndRecoveredWithoutAFile(t *testing.
 	empty(first)
 	refused("--initial-cluster", nil, "restore", archive, "--replace", "--data-dir", first.dir)
 	refused("has a master", first.env, "restore", "--replace")
+	require.NoDirExists(t, first.memberDir())
 	// A copy knows no client ports of the other members, and must find them at their peer URLs.
 	refused("cannot be determined", append(slices.Clone(first.env), "ETCD_INITIAL_CLUSTER_TOKEN=other"), "restore", archive)
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -142,6 +143,10 @@ func restore(ctx context.Context, a *term.App, location string, f *restoreFlags)
 	}
 	if r.node, err = founderOf(r.cfg, f.name); err != nil {
 		return err
+	}
+	if _, layout := offline.DataDirOf(r.node.Home); r.node.EtcdFlags && layout == recovery.Nested {
+		// A restore that is refused must not leave an empty "member", which scripts would take for data.
+		defer func() { _ = syscall.Rmdir(r.node.Home) }() // fails unless it is empty
 	}
 	if err := r.checkUserFlags(); err != nil {
 		return err
@@ -286,7 +291,7 @@ func (r *restoreRun) run(ctx context.Context, files replica.Files) (err error) {
 		return err
 	}
 	if r.node.EtcdPort != 0 { // etcd may still be installed on this machine
-		if _, err := offline.LockOutEtcd(r.node.Home); err != nil {
+		if _, err := offline.LockOutEtcd(offline.DataDirOf(r.node.Home)); err != nil {
 			return err
 		}
 	}
