@@ -11,7 +11,6 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/realnet/address"
 	"github.com/openvstorage/arakoon-go/realnet/config"
-	"github.com/openvstorage/arakoon-go/realnet/server"
 )
 
 // Stopped specifies a stopped member to a command, in place of a configuration file. The variables of the
@@ -82,7 +81,8 @@ func (m Stopped) translate(environ []string) (*settings, *config.Config, error) 
 	d := s.examineDirectory()
 	s.directory = d
 	if d.EtcdData != "" {
-		return nil, nil, term.WithExitCode(term.ExitConfig, server.RefuseEtcdDir(s.dataDir()))
+		return nil, nil, term.ExitErrorf(term.ExitConfig, "%s holds data of etcd that has not been converted. Next: to keep "+
+			"it, start the members, which convert it. Before a restore, move the directory to a safe place", s.dataDir())
 	}
 	hasData := d.Name != "" && !d.Blank
 	if hasData && s.isSet("name") && s.get("name") != d.Name {
