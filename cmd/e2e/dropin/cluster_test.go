@@ -238,7 +238,7 @@ func TestEtcdRefusesOurDirectory(t *testing.T) {
 		case <-etcd.process.Exited():
 		case <-time.After(timeout):
 		}
-		require.Contains(t, etcd.log(), "not a directory")
+		require.Contains(t, etcd.log(), "invalid database")
 		require.Error(t, etcd.process.Running())
 		start(m)
 		require.Equal(t, "key\nvalue", m.etcdctl("get", "key"))
@@ -310,22 +310,14 @@ func restoreAndWait(all []*member, snapshot string) {
 	first := all[0]
 	t := first.t
 	dir := harness.Dir(t)
-	guide, err := os.ReadFile(harness.FromRoot(t, "docs/guides/etcd-binary.md"))
-	require.NoError(t, err)
-	file := string(regexp.MustCompile("(?s)```ini\n(.*?)```").FindSubmatch(guide)[1])
-	file = strings.Replace(file, "etcd-cluster", "token", 1)
-	for i, m := range all {
+	for _, m := range all {
 		m.process.Kill()
-		home := filepath.Join(dir, m.name)
-		require.NoError(t, os.Mkdir(home, 0o700))
-		m.set("DATA_DIR="+home, "INITIAL_CLUSTER_STATE=existing")
-		file = harness.EditSection(file, m.name, strings.NewReplacer("/var/lib/arakoon", home, fmt.Sprint("10.0.0.", i+1), "127.0.0.1",
-			"2379", strings.Split(m.clients, ":")[2], "2380", strings.Split(m.peers, ":")[2]).Replace)
+		m.dir = filepath.Join(dir, m.name)
+		m.set("DATA_DIR="+m.dir, "INITIAL_CLUSTER_STATE=existing")
 	}
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "cluster.ini"), []byte(file), 0o644))
-	_, err = harness.Output(dir, harness.Binary(t), "restore", snapshot, "--config", "cluster.ini", "--node", first.name)
-	require.NoError(t, err)
-	require.FileExists(t, filepath.Join(dir, first.name, "member"))
+	out, err := runWith(t, first.env, "restore", snapshot)
+	require.NoError(t, err, out)
+	first.requirePlaceholder()
 
 	first.launch()
 	require.NoError(t, first.process.Poll(t.Context(), timeout, func() error {
