@@ -104,6 +104,9 @@ func (s *Server) identify(ctx context.Context, method string) error {
 	if c.session != nil || method == pb.Auth_Authenticate_FullMethodName || strings.HasPrefix(method, healthService) {
 		return nil
 	}
+	if method == metricsMethod && (s.cfg.EtcdFlags || c.token == nil && !c.conn.unidentified) {
+		return nil // the policy does not matter, and a scrape must succeed without a master
+	}
 	if c.token == nil && (c.user == c.conn.user || !s.node.PolicyPending()) {
 		refusal := c.checkCredentials(s.node.Policy(), method)
 		if refusal == nil || c.conn.unidentified {
@@ -135,7 +138,7 @@ func (c *caller) checkCredentials(policy *auth.Policy, method string) error {
 			return rpctypes.ErrGRPCPermissionDenied // a JSON call, whose user may yet be added natively
 		}
 		return rpctypes.ErrGRPCUserEmpty // the certificate is ignored, and a client that has a password then logs in
-	case c.conn.user != command.Anonymous || policy.Open() || policy.HasUser(command.Anonymous) || needsNoUser(method):
+	case c.conn.user != command.Anonymous || policy.Open() || policy.HasUser(command.Anonymous) || method == pb.Auth_AuthStatus_FullMethodName:
 		return nil
 	default:
 		return rpctypes.ErrGRPCUserEmpty
@@ -149,12 +152,6 @@ func (s *Server) denial(c *caller) error {
 		return rpctypes.ErrGRPCPermissionDenied
 	}
 	return cmp.Or(c.checkCredentials(s.node.Policy(), pb.KV_Range_FullMethodName), rpctypes.ErrGRPCPermissionDenied)
-}
-
-// needsNoUser reports whether a port that admits anonymous clients serves a method to them even if
-// there is no user command.Anonymous.
-func needsNoUser(method string) bool {
-	return method == pb.Auth_AuthStatus_FullMethodName || method == metricsMethod
 }
 
 // currentPolicy returns the users and roles with a linearizable read.

@@ -174,7 +174,7 @@ func (s *Server) checkVoter(context.Context) error {
 const metricsMethod = "/arakoon.HTTP/Metrics"
 
 // serveMetrics serves the metrics of the admin port. The request is a call like any other, and so
-// needs the identity that the port requires.
+// needs the identity that the port requires, unless the node was started with etcd's flags.
 func (s *Server) serveMetrics(w http.ResponseWriter, r *http.Request) {
 	gateway.ServeAsCall(w, r, metricsMethod, func(_ any, stream grpc.ServerStream) error {
 		page, err := s.renderMetrics(stream.Context())
@@ -196,7 +196,8 @@ const metricsWork = admission.ShortScanWork - admission.Quantum
 // renderMetrics collects the metrics as a read, and leaves the claim for them in caller.response.
 func (s *Server) renderMetrics(ctx context.Context) (*metricsPage, error) {
 	c := callerOf(ctx)
-	if c.user == command.Anonymous && s.cfg.Admin.PagesNeedIdentity() {
+	// As on the admin port, any certificate suffices, even one that identifies no user in a JSON call.
+	if c.session == nil && c.conn.user == command.Anonymous && !s.cfg.EtcdFlags && s.cfg.Admin.PagesNeedIdentity() {
 		return nil, rpctypes.ErrGRPCUserEmpty
 	}
 	if c.conn.pacer.Wait(admission.ReportCost) != nil {

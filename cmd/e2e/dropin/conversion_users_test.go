@@ -295,3 +295,23 @@ func TestEtcdEnforcesThePredefinedRolesInASnapshot(t *testing.T) {
 	m.etcdctl("user", "grant-role", "root", "root", "--user", "operator:secret")
 	require.Equal(t, "200", httpStatus(m.clients+"/health"))
 }
+
+func TestTheMetricsNeedNoMoreThanTheirListener(t *testing.T) {
+	s := newSecuredSite(t, etcdcluster.Current, 1, true)
+	m := s.members[0]
+	plain := newMembers(t, 1, "http", "http")[0].clients
+	m.set("LISTEN_CLIENT_URLS=" + m.clients + "," + plain)
+	for _, binary := range []string{etcdcluster.Binary(t), harness.NamedEtcd(t, harness.Binary(t))} {
+		s.stop()
+		s.serve(binary)
+		s.must(m, "root", "get key")
+		for _, name := range []string{"root", "certified", "nobody"} {
+			path := s.certificates[name]
+			status := httpStatus("--cacert", s.ca+".crt", "--cert", path+".crt", "--key", path+".key", m.clients+"/metrics")
+			require.Equal(t, "200", status, "%s at %s", name, binary)
+		}
+		require.Empty(t, httpStatus("--cacert", s.ca+".crt", m.clients+"/metrics"), binary)
+		require.Equal(t, "200", httpStatus(plain+"/metrics"), binary)
+		require.Equal(t, "200", httpStatus("-H", "Authorization: expired", plain+"/metrics"), binary)
+	}
+}
