@@ -9,6 +9,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/realnet/peer"
 	"github.com/openvstorage/arakoon-go/realnet/server/admin"
 )
 
@@ -33,6 +34,7 @@ type monitor struct {
 	sampleAt      core.Time    // time at which the next sample is due
 	startupTarget startupTarget
 	meter         jobMeter
+	loggedContact bool // see logFirstContact
 }
 
 // storeSample is a published snapshot of the store's statistics and the progress of background
@@ -64,6 +66,21 @@ func (s *Server) publish(now core.Time) {
 	admin.LogChanges(m.log, m.status.Swap(&st), &st)
 	m.statusAt = now
 	m.master = s.replica.Master()
+	if s.cfg.EtcdFlags && !m.loggedContact && st.Master != "" && !st.WasRemoved {
+		s.logFirstContact()
+	}
+}
+
+// logFirstContact logs etcd's message for a connection to a peer, if there is such a connection.
+//
+// The entry point of Bitnami's image waits for this message, and concludes from it that the node is still a member.
+// Peers also accept the connections of a removed node, so the caller must wait until this node knows a master.
+func (s *Server) logFirstContact() {
+	peers := s.peers.Peers()
+	if i := slices.IndexFunc(peers, (*peer.Peer).Connected); i >= 0 {
+		s.monitor.loggedContact = true
+		s.cfg.Log.Info("established TCP streaming connection with remote peer", "peer", peers[i].Name())
+	}
 }
 
 // sampleStore publishes the store's statistics. To avoid racing with a job that modifies them, it

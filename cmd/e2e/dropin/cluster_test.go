@@ -374,3 +374,23 @@ func TestEveryFlagOfEtcdIsKnown(t *testing.T) {
 		require.Contains(t, out, "etcd Version")
 	}
 }
+
+// The entry point of Bitnami's image starts a member that has data, and acts on the first of these two messages.
+func TestTheLogShowsWhetherARestartedNodeIsStillAMember(t *testing.T) {
+	const connected = "established TCP streaming connection with remote peer"
+	const removed = "the member has been permanently removed from the cluster"
+	all := newMembers(t, 3, "http", "http")
+	start(all...)
+	all[0].waitVoters(3)
+	m := all[2]
+	m.process.Kill()
+	m.launch()
+	m.waitLog(connected)
+
+	id := all[0].idOf(m.name)
+	m.process.Kill()
+	all[0].etcdctl("member", "remove", id)
+	m.launch()
+	m.waitLog(removed)
+	require.NotContains(t, m.log(), connected)
+}
