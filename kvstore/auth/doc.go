@@ -42,7 +42,7 @@
 //	revoked.go       taking away from a policy what later policies no longer allow
 //	limits.go        each user's share of replicated resources
 //	login.go         passwords, and the tokens that prove them
-//	tokenuses.go     the expiry of tokens that are not used
+//	tokenuses.go     the expiry of tokens
 //	locallogins.go   logins that need no master, and give no access to keys
 //	codec.go         the encoding of a policy
 package auth

@@ -21,13 +21,15 @@ const (
 // The uses are not replicated, and a restart forgets them. A TokenUses is not safe for concurrent use.
 type TokenUses struct {
 	Lifetime time.Duration
+	// Fixed makes the lifetime count from the login, however the token is used. etcd's JSON Web Tokens expire in this way.
+	Fixed bool
 
 	lastUse map[string]map[int64]time.Duration // by user, and then by the time of the login
 	sweepAt time.Duration                      // time at which to forget the tokens that have expired
 }
 
-// Use reports whether a token has not expired, and extends it if so. The token must have been verified with
-// Policy.LoginOf, which also returns user and issued.
+// Use reports whether a token has not expired, and extends it unless u.Fixed is set. The token must have been verified
+// with Policy.LoginOf, which also returns user and issued.
 //
 // wall is the node's wall clock in Unix milliseconds, and now is the time since its start on a monotonic clock. The
 // wall clock matters only until the first recorded use. A token from a node whose clock is ahead is accepted if the
@@ -42,6 +44,8 @@ func (u *TokenUses) Use(user string, issued, wall int64, now time.Duration) bool
 	last, recorded := tokens[issued]
 	age := max(wall-issued, issued-wall)
 	switch {
+	case u.Fixed:
+		return age < u.Lifetime.Milliseconds()
 	case recorded && now-last < lifetime:
 	case age >= lifetime.Milliseconds():
 		return false

@@ -37,6 +37,15 @@ func TestTokenUses_TheWallClockMattersOnlyBeforeTheFirstUse(t *testing.T) {
 	require.True(t, u.Use("alice", time.Minute.Milliseconds(), time.Hour.Milliseconds(), time.Second))
 }
 
+func TestTokenUses_DoNotExtendAFixedLifetime(t *testing.T) {
+	u := &TokenUses{Lifetime: time.Minute, Fixed: true}
+	for now := time.Duration(0); now < time.Minute; now += time.Second {
+		require.True(t, useAt(u, "alice", 0, now), "at %v", now)
+	}
+	require.False(t, useAt(u, "alice", 0, time.Minute))
+	require.Empty(t, u.lastUse)
+}
+
 // Limit: Login tokens in use
 func TestTokenUses_AreBoundedForEachUser(t *testing.T) {
 	u := &TokenUses{Lifetime: time.Hour}

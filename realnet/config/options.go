@@ -90,6 +90,9 @@ type NodeSettings struct {
 	// MaxLearners limits the learners that etcd's MemberAdd creates through this node, unless it is 0. No file can
 	// specify it.
 	MaxLearners uint8
+	// FixedTokenTTL is true if the use of a token does not extend EtcdTokenTTL, as with etcd's --auth-token jwt. No file
+	// can specify it.
+	FixedTokenTTL bool
 }
 
 const (

@@ -52,7 +52,7 @@ func TestEachFieldBelongsToOneOption(t *testing.T) {
 		&c.MaxValueBytes: "__tainted_max_value_size", &c.BackupDestination: "backup_destination",
 		&c.EtcdLimits: "its own fields", &n.NoCompression: "log_compression",
 		&n.EtcdFlags: "only the flags of etcd set it", &n.MaxLearners: "only the flags of etcd set it",
-		&n.NamesPeerURL: "only the flags of etcd set it",
+		&n.NamesPeerURL: "only the flags of etcd set it", &n.FixedTokenTTL: "only the flags of etcd set it",
 	}
 	for _, o := range optionsOf(&c, &n) {
 		if other, taken := keys[o.field]; taken && o.field != nil {

@@ -19,8 +19,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/transport"
 )
 
-// Authenticate checks a password and returns a token that every node accepts until it goes unused for its
-// lifetime, the password is set again or the user is removed. A wrong password, an unknown user and a user
+// Authenticate checks a password and returns a token that every node accepts until it expires (see
+// auth.TokenUses), the password is set again or the user is removed. A wrong password, an unknown user and a user
 // without a password get the same error after the same work.
 //
 // If the call has a token from auth.LocalToken, it is a local login, which needs no master and returns that token.

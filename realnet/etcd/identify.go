@@ -73,8 +73,8 @@ func tokenOf(ctx context.Context) *string {
 // joinSession makes the user of the call's token the user of the call, if policy accepts the token and it has
 // not expired.
 //
-// A token expires only for new calls. etcd's Go client does not log in again for an open stream, so it
-// would otherwise lose its watches.
+// A token expires only for new calls, except as described at fixedTokenExpired. etcd's Go client does not log in again
+// for an open stream, so it would otherwise lose its watches.
 func (c *caller) joinSession(policy *auth.Policy) {
 	if c.token == nil {
 		return
@@ -86,6 +86,13 @@ func (c *caller) joinSession(policy *auth.Policy) {
 		c.account = c.session.account
 		c.tokenIssued = issued
 	}
+}
+
+// fixedTokenExpired reports whether the call's token has a fixed lifetime that has ended since the call began. As in
+// etcd, an open stream then keeps its watchers, but can neither add one nor renew a lease. The thief of a token could
+// otherwise use it for as long as the stream lasts.
+func (s *Server) fixedTokenExpired(c *caller) bool {
+	return s.cfg.FixedTokenTTL && c.session != nil && !s.node.Policy().Open() && !s.cfg.Tokens.Use(c.user, c.tokenIssued)
 }
 
 // hasRole reports whether the caller may use more than a minimum of the node's resources.

@@ -26,7 +26,7 @@ func (s *Server) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error {
 	ids := make(chan int64, maxKeepAliveBatch)
 	ended := make(chan error, 1)
 	s.wg.Go(func() {
-		ended <- receiveKeepAlives(stream, ids)
+		ended <- s.receiveKeepAlives(stream, ids)
 		close(ids)
 	})
 	// Some clients open a stream for each keep-alive. A stopping node lets these finish like other short calls.
@@ -57,7 +57,7 @@ func (s *Server) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error {
 
 // receiveKeepAlives sends the lease ID of each request to ids. It returns nil when the client closes its side of
 // the stream.
-func receiveKeepAlives(stream pb.Lease_LeaseKeepAliveServer, ids chan<- int64) error {
+func (s *Server) receiveKeepAlives(stream pb.Lease_LeaseKeepAliveServer, ids chan<- int64) error {
 	ctx := stream.Context()
 	for {
 		r, err := stream.Recv()
@@ -68,6 +68,9 @@ func receiveKeepAlives(stream pb.Lease_LeaseKeepAliveServer, ids chan<- int64) e
 		}
 		// The decoded request is small. Its claim must not be held while a response waits for the client.
 		callerOf(ctx).stream.TakeRequest().Release()
+		if s.fixedTokenExpired(callerOf(ctx)) {
+			return rpctypes.ErrGRPCInvalidAuthToken
+		}
 		select {
 		case ids <- r.ID:
 		case <-ctx.Done():

@@ -100,6 +100,8 @@ func (ws *watchStream) admit(w *watcher, r *pb.WatchCreateRequest, view *kvstore
 	switch {
 	case r.StartRevision < 0:
 		return rpctypes.ErrCompacted.Error()
+	case ws.server.fixedTokenExpired(ws.caller):
+		return rpctypes.ErrGRPCInvalidAuthToken.Error()
 	case !ws.mayRead(view, w):
 		return reasonDenied
 	case !w.Span.Covers(w.Span.Key):

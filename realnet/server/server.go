@@ -255,7 +255,7 @@ func (s *Server) startServices(ls *listeners) {
 	audit := guard.NewAudit(c.Log)
 	s.watchers = watchers.New(s)
 	if c.tokens == nil {
-		c.tokens = backend.NewTokens(c.EtcdTokenTTL)
+		c.tokens = backend.NewTokens(c.EtcdTokenTTL, c.FixedTokenTTL)
 	}
 	s.native = native.New(native.Config{
 		ClusterID: c.ClusterID, Name: c.Name, Settings: c.Settings, NodeSettings: c.NodeSettings,

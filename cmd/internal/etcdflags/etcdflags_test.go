@@ -108,6 +108,7 @@ func TestTLSIsChosenForEachClientURL(t *testing.T) {
 	assert.Equal(t, []string{"http://127.0.0.1:1", "https://a:2", "unix:///s", "unixs://t"}, cfg.Nodes[0].EtcdURLs)
 	assert.Equal(t, 2, cfg.Nodes[0].EtcdPort)
 	assert.Equal(t, 10*time.Minute, cfg.EtcdTokenTTL)
+	assert.True(t, cfg.Nodes[0].FixedTokenTTL)
 }
 
 func translatedFile(t *testing.T, text, line string) (*config.Config, string, error) {

@@ -50,7 +50,8 @@ var groups = []group{
 		"Without certificate files, the node signs its own certificate, and verifies no other."},
 	{mapped, "tls-min-version=TLS1.2 cipher-suites", "The options tls_version and tls_cipher_list."},
 	{mapped, "auth-token=simple auth-token-ttl",
-		"The option etcd_auth_token_ttl. Of the settings for JWT, only ttl is used, because Arakoon has its own tokens."},
+		"The option etcd_auth_token_ttl. Of the settings for JWT, only ttl is used, because Arakoon has its own tokens. " +
+			"As in etcd, that time counts from the login."},
 	{mapped, "auto-compaction-mode=periodic auto-compaction-retention=0",
 		"The option history_age. In revision mode, only the size of the history is limited."},
 	{mapped, "quota-backend-bytes", "The options history_bytes and max_data_bytes. By default, only the history is limited, to 2 GiB."},

@@ -87,6 +87,8 @@ func (s *settings) localNode() config.Node {
 			EtcdProgress: s.duration("watch-progress-notify-interval", "", 100*time.Millisecond, time.Hour),
 			Reporting:    config.Off,
 			MaxLearners:  uint8(s.number("max-learners", config.Range{Min: 1, Max: core.MaxMembers})),
+
+			FixedTokenTTL: strings.HasPrefix(s.get("auth-token"), "jwt"),
 		},
 	}
 	for output := range strings.SplitSeq(s.get("log-outputs"), ",") {

@@ -23,12 +23,14 @@ type Tokens struct {
 // localLoginLifetime exceeds the time after which a command logs in again.
 const localLoginLifetime = time.Minute
 
-// NewTokens returns a Tokens under which a token expires if it is not used for the given time.
-func NewTokens(lifetime time.Duration) *Tokens {
-	return &Tokens{start: time.Now(), uses: auth.TokenUses{Lifetime: lifetime}, local: auth.LocalLogins{Lifetime: localLoginLifetime}}
+// NewTokens returns a Tokens under which a token expires if it is not used for the given time. If fixed is true,
+// that time counts from the login instead.
+func NewTokens(lifetime time.Duration, fixed bool) *Tokens {
+	return &Tokens{start: time.Now(), uses: auth.TokenUses{Lifetime: lifetime, Fixed: fixed},
+		local: auth.LocalLogins{Lifetime: localLoginLifetime}}
 }
 
-// Use reports whether a verified token has not expired, and extends it if so. See auth.TokenUses.Use.
+// Use reports whether a verified token has not expired, and records the use. See auth.TokenUses.Use.
 func (t *Tokens) Use(user string, issued int64) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -13,7 +13,7 @@ import (
 func TestTokens_OnlyIdentifyLocalAcceptsALocalLogin(t *testing.T) {
 	policy, err := (*auth.Policy)(nil).WithAdmin("root")
 	require.NoError(t, err)
-	tokens := NewTokens(time.Minute)
+	tokens := NewTokens(time.Minute, false)
 	token := auth.LocalToken("root", "secret")
 	tokens.AddLocal(policy, "root", token)
 	require.Equal(t, "root", tokens.IdentifyLocal(policy, token))
