@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/h2"
 )
 
 // Range returns the keys in a range.
@@ -69,18 +70,26 @@ func isSerializable(r *pb.TxnRequest) bool {
 }
 
 // RangeStream is like Range, but streams the result in several messages. Only the last message sets
-// Header, Count and More.
+// Header, Count and More. A page is split further, because many clients keep gRPC's limit of 4 MiB per message.
 func (s *Server) RangeStream(r *pb.RangeRequest, stream grpc.ServerStreamingServer[pb.RangeStreamResponse]) error {
 	ctx := stream.Context()
+	c := callerOf(ctx)
 	q := rangeOf(r)
 	send := func(page mvcc.Result, last bool) error {
-		response := &pb.RangeResponse{Kvs: each(page.Entries, keyValueOf)}
+		parts := splitBySize(each(page.Entries, keyValueOf), s.cfg.Limits.FragmentBytes)
+		for _, part := range parts[:len(parts)-1] {
+			m := &pb.RangeStreamResponse{RangeResponse: &pb.RangeResponse{Kvs: part}}
+			if err := c.send(ctx, m, c.response.Split(int64(proto.Size(m)+h2.QueuedBytes))); err != nil {
+				return err
+			}
+		}
+		response := &pb.RangeResponse{Kvs: parts[len(parts)-1]}
 		if last {
 			response.Header = s.header(page.Revision)
 			response.Count = page.Count
 			response.More = page.More
 		}
-		return callerOf(ctx).respond(ctx, &pb.RangeStreamResponse{RangeResponse: response})
+		return c.respond(ctx, &pb.RangeStreamResponse{RangeResponse: response})
 	}
 	if q.SortBy == mvcc.FieldKey && !q.Descending {
 		return s.eachPage(ctx, q, r.Serializable, send)

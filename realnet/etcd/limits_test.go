@@ -2,6 +2,8 @@ package etcd
 
 import (
 	"fmt"
+	"io"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -68,4 +70,42 @@ func TestLimits_OnlyTheReceivingPortChecksItsOptions(t *testing.T) {
 		w.send(postHeader("/v3/kv/txn", len(body)) + body)
 		require.Regexp(t, r.hint, w.header().Header.Get(transport.HintKey))
 	}
+}
+
+// etcd's Go client raises gRPC's limit on the size of a message, but the clients for other languages do not.
+func TestStreams_FitTheDefaultMessageLimitOfGRPC(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, guard.Limits{})
+	conn := c.dial(0, "root")
+	kv := pb.NewKVClient(conn)
+	for _, key := range []string{"a", "b", "c", "d"} {
+		c.put(conn, key, strings.Repeat("v", 1000<<10))
+	}
+	c.put(conn, "e", strings.Repeat("v", 200<<10))
+
+	for _, order := range []pb.RangeRequest_SortOrder{pb.RangeRequest_ASCEND, pb.RangeRequest_DESCEND} {
+		stream, err := kv.RangeStream(c.ctx, &pb.RangeRequest{Key: []byte("a"), RangeEnd: []byte("z"), SortOrder: order})
+		require.NoError(t, err)
+		var keys string
+		var last *pb.RangeResponse
+		for m, err := stream.Recv(); err != io.EOF; m, err = stream.Recv() {
+			require.NoError(t, err)
+			require.Nil(t, last.GetHeader(), "only the last message has a header")
+			last = m.RangeResponse
+			for _, entry := range last.Kvs {
+				keys += string(entry.Key)
+			}
+		}
+		require.Equal(t, map[bool]string{true: "abcde", false: "edcba"}[order == pb.RangeRequest_ASCEND], keys)
+		require.EqualValues(t, 5, last.Count)
+	}
+
+	// Each of these two revisions fits in a message, but not both together.
+	revision := c.put(conn, "e", strings.Repeat("w", 200<<10))
+	_, err := kv.DeleteRange(c.ctx, &pb.DeleteRangeRequest{Key: []byte("a"), RangeEnd: []byte("e")})
+	require.NoError(t, err)
+	w := c.watch(conn)
+	w.create(&pb.WatchCreateRequest{Key: []byte("a"), RangeEnd: []byte("z"), StartRevision: revision, PrevKv: true})
+	require.Len(t, w.next().Events, 1)
+	require.Len(t, w.next().Events, 4)
 }

@@ -35,8 +35,8 @@ type watcher struct {
 	fragment, progress bool  // whether the client requested fragmentation and progress notifications
 	compactedAtStart   int64 // compacted revision at the time the watcher was created
 
-	// needs is the memory for the watcher's next response if an attempt to read it lacked memory, and
-	// 0 otherwise.
+	// needs is the memory for the watcher's next response if an attempt to read it lacked memory or
+	// exceeded maxBatchBytes, and 0 otherwise.
 	needs int64
 	queue *[]*watcher // watchStream.ready or the list of a waitQueue if the watcher is in one, or nil
 
@@ -159,16 +159,25 @@ func (w *watcher) dropCompacted(events []mvcc.Event) {
 // fragments splits a watch response at event boundaries into fragments of at most maxBytes, unless
 // a single event is larger.
 func fragments(whole *pb.WatchResponse, maxBytes int) (parts []*pb.WatchResponse) {
+	for _, events := range splitBySize(whole.Events, maxBytes) {
+		parts = append(parts, &pb.WatchResponse{Header: whole.Header, WatchId: whole.WatchId, Events: events, Fragment: true})
+	}
+	parts[len(parts)-1].Fragment = false
+	return parts
+}
+
+// splitBySize splits a list into consecutive parts whose messages have at most maxBytes together, unless a single
+// message is larger. It returns one part even if the list is empty.
+func splitBySize[M proto.Message](all []M, maxBytes int) (parts [][]M) {
 	first, bytes := 0, 0
-	for i, e := range whole.Events {
-		size := proto.Size(e)
+	for i, m := range all {
+		size := proto.Size(m)
 		bytes += size
 		if bytes > maxBytes && i > first {
-			parts = append(parts, &pb.WatchResponse{Header: whole.Header, WatchId: whole.WatchId, Events: whole.Events[first:i], Fragment: true})
+			parts = append(parts, all[first:i])
 			first = i
 			bytes = size
 		}
 	}
-	whole.Events = whole.Events[first:]
-	return append(parts, whole)
+	return append(parts, all[first:])
 }

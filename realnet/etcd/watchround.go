@@ -24,6 +24,9 @@ const (
 	// the memory that an encoded event needs in addition to its length.
 	watchResponseBytes = 256
 	encodedEventBytes  = 192
+	// maxBatchBytes limits the memory for the events of one response, so that it fits in gRPC's default limit on the size
+	// of a message. A revision that needs more is sent alone, as etcd would send it.
+	maxBatchBytes = 4<<20 - watchResponseBytes
 	// grantTime is how long granted memory is kept for a stream that is still sending earlier
 	// responses. Such memory belongs to no transfer, so the Gate could not take it back.
 	grantTime = time.Second
@@ -237,7 +240,9 @@ func (ws *watchStream) attempt(r *round, m *guard.Meter) error {
 		case w.needs > 0 && !fits(w.needs-watchResponseBytes):
 			read.batch.Needs = w.needs - watchResponseBytes
 		default:
-			read.batch, err = read.cursor.NextWithin(space, int(roundBytes-r.used), mvcc.Budget{Work: charge, Fits: fits})
+			limit := max(maxBatchBytes, w.needs-watchResponseBytes)
+			budget := mvcc.Budget{Work: charge, Fits: func(events int64) bool { return events <= limit && fits(events) }}
+			read.batch, err = read.cursor.NextWithin(space, int(roundBytes-r.used), budget)
 		}
 		if err != nil {
 			return err

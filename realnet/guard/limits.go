@@ -45,7 +45,7 @@ type Limits struct {
 	// WatchRoundBytes is the memory for events that an etcd watch stream fills before it sends its
 	// responses. The stream may exceed it to reach the end of a revision.
 	WatchRoundBytes int
-	// FragmentBytes is the size at which a response is split for an etcd watcher that accepts fragments.
+	// FragmentBytes is the size at which a response is split for etcd's RangeStream, and for a watcher that accepts fragments.
 	FragmentBytes int
 	// ChangeFeedBytes is the memory for the recent changes from which a native watch can resume. Its
 	// default is kvstore.DefaultChangeFeedBytes divided by MemoryDivisor.
