@@ -452,6 +452,17 @@ func TestReplica_DropMasterStepsDownThoughNobodyTakesOver(t *testing.T) {
 	require.False(t, b.nodes[m].Reads().Leased(func() core.Time { return b.now }))
 }
 
+func TestReplica_ANewBallotOfTheSameMasterIsNoChangeOfMaster(t *testing.T) {
+	b := newBench(t, 2, func(b *bench) { b.configure = func(_ int, c *Config) { c.Core.Seats[1].Witness = true } })
+	m := b.elect()
+	ballot := b.status(m).Ballot
+	b.nodes[m].DropMaster(b.now, "drop")
+	b.until("it leads again", func() bool { return b.status(m).Serving && b.status(m).Ballot != ballot })
+	for k := range b.nodes {
+		require.EqualValues(t, 1, b.status(k).MastersSeen)
+	}
+}
+
 func TestReplica_QueuedUpdatesFailWhenTheMasterStepsDown(t *testing.T) {
 	b := newBench(t, 2, func(b *bench) { b.configure = func(_ int, c *Config) { c.Core.Seats[1].Witness = true } })
 	m := b.elect()

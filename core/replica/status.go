@@ -25,7 +25,7 @@ type Status struct {
 	// failed to commit anything.
 	AcceptsRequests bool
 	Master          string // name of the master, or empty if unknown and while the cluster is forming
-	MastersSeen     uint64 // number of elections since startup whose winner this node has seen
+	MastersSeen     uint64 // number of changes of master that this node has seen since startup, including the first master
 	Ballot          core.Ballot
 	Promised        core.Ballot
 	Commit          core.Instance
@@ -131,20 +131,19 @@ type Status struct {
 // since startup.
 type Counters struct{ Elections, Batches, Syncs, Updates uint64 }
 
-// mastersSeen counts the changes of master. A master that returns in the same ballot after a period
-// of silence does not count again.
+// mastersSeen counts the changes of master. A master that returns after a period of silence does not count
+// again. Neither does one that starts another ballot, as it does for each change of the voters.
 type mastersSeen struct {
-	count  uint64
-	seat   core.Seat
-	ballot core.Ballot
+	count uint64
+	seat  core.Seat
 }
 
 func (m *mastersSeen) note(n *core.Node) {
 	seat := n.Master()
-	if seat == core.NoSeat || m.count > 0 && seat == m.seat && n.Promised() == m.ballot {
+	if seat == core.NoSeat || m.count > 0 && seat == m.seat {
 		return
 	}
-	*m = mastersSeen{count: m.count + 1, seat: seat, ballot: n.Promised()}
+	*m = mastersSeen{count: m.count + 1, seat: seat}
 }
 
 // NodeInstance is the last committed instance that a node is known to hold.

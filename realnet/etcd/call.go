@@ -79,9 +79,11 @@ func (c *caller) respond(ctx context.Context, m proto.Message) error {
 	return c.stream.SendResult(ctx, m, length, claim)
 }
 
-// countMessage adds a request or a response of the given size to the load of the client. If c.streams is true, it is
-// safe for concurrent use.
+// countMessage adds a request or a response of the given size to the traffic of the port and to the load of the
+// client. If c.streams is true, it is safe for concurrent use.
 func (c *caller) countMessage(m any, received, sent int) {
+	c.conn.server.bytesIn.Add(uint64(received))
+	c.conn.server.bytesOut.Add(uint64(sent))
 	if !c.streams {
 		c.usage.Received += received
 		c.usage.Sent += sent

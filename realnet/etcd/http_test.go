@@ -140,6 +140,7 @@ func TestHTTP(t *testing.T) {
 	}{
 		{"probes respond like etcd's", testProbes},
 		{"probes fail on an unhealthy node", testFailingProbes},
+		{"JSON counts as client traffic", testJSONTraffic},
 		{"one connection survives errors", testGatewayErrors},
 		{"each streamed message is one chunk", testChunks},
 		{"a WebSocket carries one call", testWebSockets},
@@ -172,6 +173,17 @@ func testProbes(t *testing.T, c *cluster) {
 		require.Equal(t, probe[1], w.get(probe[0]))
 	}
 	require.Contains(t, w.get("/metrics"), "\narakoon_is_master 1\n")
+}
+
+func testJSONTraffic(t *testing.T, c *cluster) {
+	const valueBytes = 3000
+	before := c.ports[0].Stats()
+	w := c.dialWeb(0, "root")
+	require.Regexp(t, "^200 ", w.post("/v3/kv/put", putJSON(valueBytes)))
+	require.Regexp(t, "^200 ", w.post("/v3/kv/range", `{"key":"AA==","range_end":"AA=="}`))
+	after := c.ports[0].Stats()
+	require.InDelta(t, valueBytes, after.BytesIn-before.BytesIn, 200)
+	require.InDelta(t, valueBytes, after.BytesOut-before.BytesOut, 200)
 }
 
 // unhealthyNode is a learner with a full disk that has lost its master.

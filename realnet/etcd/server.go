@@ -43,6 +43,8 @@ type Server struct {
 	meters        methodMeters
 	connections   atomic.Int64  // number of open connections
 	failedUpdates atomic.Uint64 // see backend.Stats
+	bytesIn       atomic.Uint64
+	bytesOut      atomic.Uint64
 
 	// callTimers holds the timers of callReplica. Reusing a timer is several times cheaper than
 	// deriving a context with a timeout for every call.

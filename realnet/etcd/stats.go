@@ -113,8 +113,8 @@ func (s *Server) Stats() backend.Stats {
 		Watchers:      s.cfg.Watchers.SpanWatchers(),
 		FailedLogins:  s.failedLogins.Load(),
 		Methods:       []backend.MethodStats{},
-		BytesIn:       s.h2.BytesIn(),
-		BytesOut:      s.h2.BytesOut(),
+		BytesIn:       s.bytesIn.Load(),
+		BytesOut:      s.bytesOut.Load(),
 		FailedUpdates: s.failedUpdates.Load(),
 		Version:       Version,
 	}

@@ -54,8 +54,8 @@ type Stats struct {
 	FailedLogins  uint64        `json:"failed_logins"` // logins with a wrong password or an unknown user
 	Methods       []MethodStats `json:"methods"`       // methods that have been called, sorted by name
 
-	BytesIn       uint64 `json:"-"` // total size of the gRPC messages received
-	BytesOut      uint64 `json:"-"` // total size of the gRPC messages sent
+	BytesIn       uint64 `json:"-"` // total size of the messages received, as protobuf even for JSON clients
+	BytesOut      uint64 `json:"-"` // like BytesIn for the messages sent
 	FailedUpdates uint64 `json:"-"` // updates that were not admitted to the log or have an unknown outcome
 	Version       string `json:"-"` // etcd release that the port is compatible with, as MAJOR.MINOR.PATCH
 }

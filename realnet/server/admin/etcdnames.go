@@ -28,7 +28,7 @@ const (
 var (
 	eHasLeader     = etcdMetric(asGauge, "etcd_server_has_leader", "1 if a master is known to this node.")
 	eIsLeader      = etcdMetric(asGauge, "etcd_server_is_leader", "1 if this node is the master.")
-	eLeaderChanges = etcdMetric(asCounter, "etcd_server_leader_changes_seen_total", "Number of elections whose winner this node has seen.")
+	eLeaderChanges = etcdMetric(asCounter, "etcd_server_leader_changes_seen_total", "Number of changes of master that this node has seen.")
 	eCommitted     = etcdMetric(asGauge, "etcd_server_proposals_committed_total", "Highest committed instance. An instance may hold many updates.")
 	eApplied       = etcdMetric(asGauge, "etcd_server_proposals_applied_total", "Highest applied instance.")
 	ePending       = etcdMetric(asGauge, "etcd_server_proposals_pending", "Number of updates from this node's etcd clients that are waiting for their result.")

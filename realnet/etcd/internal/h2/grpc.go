@@ -165,7 +165,6 @@ func (st *stream) Receive(ctx context.Context, account *guard.Account, m proto.M
 		body, claim, err = st.conn.server.inflate(ctx, account, body, m, claim)
 	}
 	if err == nil {
-		st.conn.server.bytesIn.Add(uint64(size))
 		claim, err = decode(ctx, account, body, m, claim, limits.Steps())
 	}
 	return st.holdRequest(claim, err)
@@ -313,7 +312,6 @@ func (st *stream) sendEncoded(ctx context.Context, e *encodedResponse, claim *gu
 		claim.BeginTransfer(st.abortResponse)
 	}
 	st.queued += messagePrefixBytes + e.length
-	st.conn.server.bytesOut.Add(uint64(e.length))
 	if !st.begun {
 		st.begun = true
 		st.header = grpcHeader

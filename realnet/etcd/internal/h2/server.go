@@ -5,7 +5,6 @@ import (
 	"net"
 	"net/http"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/transport"
@@ -30,12 +29,11 @@ type Config struct {
 
 // Server is an HTTP/2 server. It is safe for concurrent use.
 type Server struct {
-	cfg               Config
-	work              chan *stream // received from by idle workers
-	closeOnce         sync.Once
-	draining          context.Context // cancelled by Drain
-	drain             func()
-	bytesIn, bytesOut atomic.Uint64
+	cfg       Config
+	work      chan *stream // received from by idle workers
+	closeOnce sync.Once
+	draining  context.Context // cancelled by Drain
+	drain     func()
 	// inflating confines the decompression of large requests to one processor. A few bytes can request much of that
 	// work. The waiting requests hold claims, so their number is limited and shared among the clients.
 	inflating sync.Mutex
@@ -67,9 +65,3 @@ func (s *Server) Drain() { s.drain() }
 
 // Close ends the pooled goroutines. All calls of Serve must have returned.
 func (s *Server) Close() { s.closeOnce.Do(func() { close(s.work) }) }
-
-// BytesIn returns the total size of the gRPC requests that have been received.
-func (s *Server) BytesIn() uint64 { return s.bytesIn.Load() }
-
-// BytesOut returns the total size of the gRPC responses that have been queued.
-func (s *Server) BytesOut() uint64 { return s.bytesOut.Load() }
