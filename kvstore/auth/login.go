@@ -90,6 +90,23 @@ func (p *Policy) IncompleteHash(name string) string {
 	return ""
 }
 
+// WithoutCompleteHashes returns a copy of p that has only etcd's hash of each password that was set through etcd's API.
+// These passwords remain valid, but the tokens of earlier logins with them do not. The result is nil if p is nil.
+func (p *Policy) WithoutCompleteHashes() *Policy {
+	if p == nil {
+		return nil
+	}
+	next := p.clone()
+	for _, u := range p.users {
+		if u.bcrypt != "" {
+			incomplete := *u
+			incomplete.passwordHash = unmatchedHash
+			next.setUser(incomplete)
+		}
+	}
+	return next.seal()
+}
+
 // CompleteHash returns the value for command.AuthCall.Hash.
 //
 // The salt must be random. A client may set the same bcrypt hash again, and a salt that depended only on that hash

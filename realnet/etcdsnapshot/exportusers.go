@@ -21,11 +21,16 @@ type smallBuckets map[string]map[string][]byte
 
 // exportPolicy returns the buckets that give each user the same access to the etcd key space as policy does, or less.
 // Authentication stays enabled even if no user can log in, because the snapshot would otherwise admit everyone.
+// Only Arakoon reads the complete policy in bucketPolicy.
 //
 // etcd needs the user root for its own tasks, but a missing one is not added. Any certificate with that name would
 // then give access to everything.
 func exportPolicy(policy *auth.Policy) smallBuckets {
 	b := smallBuckets{bucketAuth: {}, bucketRoles: {}, bucketUsers: {}, bucketOmitted: {}}
+	if policy != nil {
+		// As in etcd, a restore keeps the passwords of etcd's users and ends their logins.
+		b[bucketPolicy] = map[string][]byte{policyKey: policy.WithoutCompleteHashes().Encode()}
+	}
 	for _, name := range policy.Roles() {
 		b.addRole(policy, name)
 	}

@@ -27,16 +27,26 @@ const (
 	bucketUsers          = "authUsers" // name -> authpb.User
 	bucketRoles          = "authRoles" // name -> authpb.Role
 	// bucketOmitted exists only in the snapshots that a Writer produces, and etcd ignores it. Each of its keys is a
-	// phrase that names a part of Arakoon's policy which the snapshot lacks.
+	// phrase that names a part of Arakoon's policy which etcd's buckets lack.
 	bucketOmitted = "omittedByArakoon"
+	// bucketPolicy is private like bucketOmitted. Under policyKey, it holds the encoding of Arakoon's whole policy.
+	// Tokens and passwords appear in it only as hashes, from which no credential can be derived (see auth.Policy.Token).
+	bucketPolicy = "policyOfArakoon"
 )
 
 // sortedBuckets lists all buckets in ascending order.
 var sortedBuckets = []string{bucketAlarm, bucketAuth, bucketRoles, bucketUsers, bucketCluster,
-	bucketKey, bucketLease, bucketMembers, bucketMembersRemoved, bucketMeta, bucketOmitted}
+	bucketKey, bucketLease, bucketMembers, bucketMembersRemoved, bucketMeta, bucketOmitted, bucketPolicy}
 
 // authEnabledKey is the key in bucketAuth whose value is the byte 1 if authentication is enabled.
 const authEnabledKey = "authEnabled"
+
+// authRevisionKey is the key in bucketAuth that counts the changes of users and roles (u64, big-endian). A Writer
+// omits it. etcd sets it to 1 at its first start, and increments it for every change except "auth enable".
+const authRevisionKey = "authRevision"
+
+// policyKey is the only key in bucketPolicy. It is missing if the policy is nil.
+const policyKey = "policy"
 
 // Keys of bucketMeta, whose values are positions. The two differ while a compaction is in progress.
 const (

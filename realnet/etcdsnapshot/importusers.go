@@ -2,6 +2,7 @@ package etcdsnapshot
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"hash/crc32"
 	"slices"
@@ -51,7 +52,7 @@ func (s *Snapshot) importEach(bucket, kind string, m namedMessage, calls func() 
 		for _, call := range calls() {
 			// Old versions of etcd stored permissions on an empty key or an empty range. These allow nothing.
 			s.Policy, err = s.Policy.Apply(command.Anonymous, call)
-			if err != nil && !errors.Is(err, auth.ErrInvalidChange) {
+			if err != nil && !errors.Is(err, auth.ErrInvalidChange) && s.OwnPolicy == nil {
 				return overLimit("the %s %.140q cannot be kept: %v", kind, e.key, err)
 			}
 			// Up to version 3.4, each member chose its own salt, so the hashes of healthy members may differ.
@@ -104,21 +105,53 @@ func userCalls(user *authpb.User, roles []string) []command.AuthCall {
 	return calls
 }
 
-// readEnforcement turns access control on if etcd has authentication enabled. Unlike command.AuthEnable, it does not
-// require the user root, which a snapshot from Arakoon may lack.
-func (s *Snapshot) readEnforcement() error {
-	return s.each(bucketAuth, func(e element) error {
-		if string(e.key) != authEnabledKey {
+// readOwnPolicy reads the policy that a Writer has saved. A malformed one, or one from a later release, is ignored,
+// because etcd's users and roles still allow a restore.
+func (s *Snapshot) readOwnPolicy() error {
+	return s.each(bucketPolicy, func(e element) error {
+		if string(e.key) != policyKey || e.value.size > auth.MaxBytes {
+			return nil
+		}
+		value, err := s.db.read(e.value, 0)
+		s.OwnPolicy, _ = auth.Decode(value)
+		return err
+	})
+}
+
+// readAuthState reads whether etcd has authentication enabled, and drops OwnPolicy if it is outdated.
+//
+// etcd keeps bucketPolicy for as long as it runs on the restored database. The saved policy would therefore give back
+// the access that an admin has revoked in etcd since the restore.
+func (s *Snapshot) readAuthState() error {
+	changed := false
+	err := s.each(bucketAuth, func(e element) error {
+		name := string(e.key)
+		if name != authEnabledKey && name != authRevisionKey {
 			return nil
 		}
 		value, err := s.db.readSmall(e)
-		if !bytes.Equal(value, []byte{1}) {
-			return err
+		if name == authEnabledKey {
+			s.enforced = bytes.Equal(value, []byte{1})
+		} else {
+			changed = len(value) != 8 || binary.BigEndian.Uint64(value) > 1
 		}
-		s.Checksum = checksum(s.Checksum, 1)
-		if s.Policy, err = s.Policy.WithAdmin(s.Policy.Admin()); err != nil {
-			return damaged("authentication is enabled, but no user has the role root")
-		}
-		return nil
+		return err
 	})
+	if changed || s.enforced == s.OwnPolicy.Open() {
+		s.OwnPolicy = nil
+	}
+	return err
+}
+
+// enforce turns access control on if etcd has authentication enabled. Unlike command.AuthEnable, it does not
+// require the user root, which a snapshot from Arakoon may lack.
+func (s *Snapshot) enforce() (err error) {
+	if !s.enforced {
+		return nil
+	}
+	s.Checksum = checksum(s.Checksum, 1)
+	if s.Policy, err = s.Policy.WithAdmin(s.Policy.Admin()); err != nil && s.OwnPolicy == nil {
+		return damaged("authentication is enabled, but no user has the role root")
+	}
+	return nil
 }

@@ -82,6 +82,10 @@ type Contents struct {
 	Leases  int64
 	// Policy holds the users and roles, and is enforced if etcd has authentication enabled. It is nil if there are none.
 	Policy *auth.Policy
+	// OwnPolicy is the complete policy that a Writer has saved, and should be restored instead of Policy. It is nil if
+	// the file has none that is readable, or if etcd has changed its users, its roles or their enforcement since then.
+	// If it is not nil, Policy lacks the users and roles that exceed its limits in etcd's form.
+	OwnPolicy *auth.Policy
 	// Checksum covers the keys, their values and revisions, the leases, and Policy apart from its hashes. It does not
 	// depend on the history or on the layout of the file, so it is equal for all members that have applied the same updates.
 	Checksum uint32
@@ -96,7 +100,7 @@ type Contents struct {
 	// The remaining fields describe the data that Save leaves out.
 
 	History int64    // number of earlier versions and deletions
-	Omitted Names    // phrases for the parts of Arakoon's policy that a Writer could not save
+	Omitted Names    // phrases for the parts of Arakoon's policy that only OwnPolicy has
 	Members []Member // sorted by ID
 	Alarms  Names    // the type of each active alarm, such as AlarmCorrupt
 	// Applied is etcd's consistent index, or 0 if the file has none. The data includes the effects of all
@@ -148,6 +152,7 @@ type Snapshot struct {
 	leases     map[int64]leaseUse
 	batchBytes int
 	bare       bool
+	enforced   bool  // etcd has authentication enabled
 	lastChange int64 // Revision without the bumps that follow the last change
 }
 
@@ -193,7 +198,8 @@ func ReadDatabase(file io.ReaderAt, size int64) (*Snapshot, error) {
 func readContents(db *database, batchBytes int) (*Snapshot, error) {
 	s := &Snapshot{db: db, buckets: map[string]extent{}, leases: map[int64]leaseUse{}, batchBytes: batchBytes}
 	steps := []func() error{s.findBuckets, s.readLeases, s.countKeys, s.readCompaction, s.readSavedAt,
-		s.readApplied, s.readRoles, s.readUsers, s.readEnforcement, s.readOmitted, s.readMembers, s.readAlarms}
+		s.readApplied, s.readOwnPolicy, s.readAuthState, s.readRoles, s.readUsers, s.enforce, s.readOmitted,
+		s.readMembers, s.readAlarms}
 	for _, step := range steps {
 		if err := step(); err != nil {
 			return nil, err
@@ -231,7 +237,7 @@ func (s *Snapshot) findBuckets() error {
 		}
 		switch name := string(e.key); name {
 		case bucketKey, bucketLease, bucketMeta, bucketAlarm, bucketMembers, bucketAuth, bucketUsers, bucketRoles,
-			bucketOmitted:
+			bucketOmitted, bucketPolicy:
 			s.buckets[name] = e.value
 		}
 		return nil

@@ -2,7 +2,10 @@ package etcdsnapshot
 
 import (
 	"bytes"
+	"crypto/sha256"
+	"encoding/binary"
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 	"time"
@@ -238,4 +241,84 @@ func TestExport_ManyUsersWithLongNamesMakeAValidTree(t *testing.T) {
 		require.Equal(t, 301, tx.Bucket([]byte(bucketUsers)).Stats().KeyN)
 		return nil
 	}))
+}
+
+// policyWithCredentials returns a policy in which each kind of credential has a user.
+func policyWithCredentials(t *testing.T) *auth.Policy {
+	password := command.HashPassword("secret", [command.SaltBytes]byte{}, command.MinPasswordIterations)
+	token := sha256.Sum256([]byte("a random token"))
+	return policyAfter(t,
+		command.SetToken{User: "admin", Hash: token[:]},
+		command.AddUser{Name: "native"}, command.SetPassword{User: "native", Hash: password[:]},
+		command.AddUser{Name: "robbed"}, pinKey("robbed"),
+		command.AuthCall{Op: command.UserAdd, User: "app", Bcrypt: hashWith("a"), Hash: password[:]})
+}
+
+func TestOwnPolicy_KeepsTheCredentialsButGivesNoneToAReader(t *testing.T) {
+	policy := policyWithCredentials(t)
+	file, err := writeUsers(t, policy)
+	require.NoError(t, err)
+	s, err := readBytes(file)
+	require.NoError(t, err)
+	own := s.OwnPolicy
+	require.Equal(t, policy.Users("admin"), own.Users("admin"))
+	require.True(t, own.SamePins(policy))
+	require.Equal(t, hashWith("a"), own.IncompleteHash("app"), "a restore ends the logins of etcd's users")
+	user, _ := own.UserOfToken(sha256.Sum256([]byte("a random token")))
+	require.Equal(t, "admin", user)
+	login := auth.Login{User: "native", Key: policy.Derive("native", "secret")}
+	require.True(t, own.Accepts(login))
+
+	for _, secret := range []string{"secret", "a random token", string(login.Key[:])} {
+		require.False(t, bytes.Contains(file, []byte(secret)))
+	}
+	for encoded := own.Encode(); len(encoded) >= sha256.Size; encoded = encoded[1:] {
+		guess := command.ClientKey(encoded)
+		_, isToken := policy.UserOfToken(sha256.Sum256(guess[:]))
+		_, _, isKey := policy.LoginOf(own.Token(auth.Login{User: "native", Key: guess}, 1))
+		require.False(t, isToken || isKey)
+	}
+}
+
+func TestOwnPolicy_IsIgnoredOnceEtcdHasChangedItsUsers(t *testing.T) {
+	revision := func(n uint64) []byte { return binary.BigEndian.AppendUint64(nil, n) }
+	enforced := policyWithCredentials(t)
+	open := policyAfter(t, command.AuthCall{Op: command.AuthDisable})
+	for _, test := range []struct {
+		name        string
+		policy      *auth.Policy
+		bucket, key string
+		value       []byte
+		kept        bool
+	}{
+		{"etcd has only started", enforced, bucketAuth, authRevisionKey, revision(1), true},
+		{"a user or a role has changed", enforced, bucketAuth, authRevisionKey, revision(2), false},
+		{"authentication is still disabled", open, bucketAuth, authEnabledKey, []byte{0}, true},
+		{"authentication was enabled", open, bucketAuth, authEnabledKey, []byte{1}, false},
+		{"the policy is malformed", enforced, bucketPolicy, policyKey, []byte{99}, false},
+		{"the policy is empty", enforced, bucketPolicy, policyKey, []byte{}, false},
+	} {
+		d := newDraft()
+		maps.Copy(d, exportPolicy(test.policy))
+		d[test.bucket][test.key] = test.value
+		s, err := readBare(d.database(t))
+		require.NoError(t, err, test.name)
+		require.Equal(t, test.kept, s.OwnPolicy != nil, test.name)
+		require.Equal(t, "admin", s.Policy.Admin(), test.name)
+	}
+}
+
+// Each predefined role becomes an ordinary one, whose name and permission repeat the prefix.
+func TestOwnPolicy_IsReadEvenIfItsFormForEtcdIsTooLarge(t *testing.T) {
+	var changes []command.UserChange
+	for i := range 40 {
+		prefix := fmt.Sprint(strings.Repeat("p", 900), i, "/")
+		changes = append(changes, command.GrantRole{User: "admin", Grant: command.Grant{Role: command.RoleRead, Prefix: prefix}})
+	}
+	policy := policyAfter(t, changes...)
+	file, err := writeUsers(t, policy)
+	require.NoError(t, err)
+	s, err := readBytes(file)
+	require.NoError(t, err)
+	require.Equal(t, policy.Encode(), s.OwnPolicy.Encode())
 }

@@ -315,3 +315,42 @@ func TestTheMetricsNeedNoMoreThanTheirListener(t *testing.T) {
 		require.Equal(t, "200", httpStatus("-H", "Authorization: expired", plain+"/metrics"), binary)
 	}
 }
+
+func TestARestoreWithEtcdutlKeepsNativeCredentialsUntilEtcdChangesItsUsers(t *testing.T) {
+	s := newSite(t, etcdcluster.Current, 1, "http")
+	m := s.members[0]
+	serve := func(binary string) {
+		launchAs(binary, m)
+		m.waitReady()
+	}
+	arakoon := harness.NamedEtcd(t, harness.Binary(t))
+	serve(arakoon)
+	m.etcdctl("user", "add", "root:rootpw")
+	m.etcdctl("user", "grant-role", "root", "root")
+	m.etcdctl("auth", "enable")
+	m.arakoon("user", "add", "app", "--role", "write:app/", "--user", "root:rootpw")
+	passwd := exec.Command(harness.Binary(t), "user", "passwd", "app", "--user", "root:rootpw", "--endpoints", m.clients)
+	passwd.Stdin = strings.NewReader("apppw\n")
+	out, err := passwd.CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	snapshot := filepath.Join(t.TempDir(), "snapshot.db")
+	m.etcdctl("snapshot", "save", snapshot, "--user", "root:rootpw")
+
+	// etcd runs on the restored directory before it is converted.
+	restoreThroughEtcd := func(command ...string) {
+		s.kill()
+		s.restore(snapshot, s.members)
+		serve(etcdcluster.Binary(t))
+		m.etcdctl(append(command, "--user", "root:rootpw")...)
+		s.stop()
+		serve(arakoon)
+	}
+	const omission = "the password of app"
+	restoreThroughEtcd("put", "key", "value")
+	m.etcdctl("put", "app/key", "value", "--user", "app:apppw")
+	require.NotContains(t, m.log(), omission)
+
+	restoreThroughEtcd("user", "delete", "app")
+	require.Equal(t, "root", m.etcdctl("user", "list", "--user", "root:rootpw"))
+	require.Contains(t, m.log(), omission)
+}

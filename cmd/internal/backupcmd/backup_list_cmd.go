@@ -55,7 +55,7 @@ func backupVerifyCommand(a *term.App) *cobra.Command {
 of the keys, and that the log has no holes. SOURCE is a backup file of either format,
 an etcd snapshot, or the directory or s3:// URL of an archive. The default is the
 configured backup_destination. For an etcd snapshot that Arakoon has written, the
-command also lists the credentials and rights that the file omits.
+command also lists the credentials and rights that etcd cannot use.
 
 If an object is damaged or missing, the command names it, prints the latest point
 that can still be restored, and exits with status 9. It exits with status 1 if SOURCE

@@ -98,8 +98,11 @@ func (e *EtcdSnapshot) Check(progress recovery.Progress) (bytes int64, policy *a
 			return 0, nil, e.explain(err)
 		}
 	}
-	return e.Snapshot.Bytes + (e.Snapshot.Keys+e.Snapshot.Leases)*storedEntryOverhead, e.Snapshot.Policy, nil
+	return e.Snapshot.Bytes + (e.Snapshot.Keys+e.Snapshot.Leases)*storedEntryOverhead, e.policy(), nil
 }
+
+// policy returns the users and roles that a restore keeps.
+func (e *EtcdSnapshot) policy() *auth.Policy { return cmp.Or(e.Snapshot.OwnPolicy, e.Snapshot.Policy) }
 
 // SavedAt implements recovery.KeySpace. It returns the file's modification time if the snapshot records none.
 func (e *EtcdSnapshot) SavedAt() core.WallTime {
@@ -172,14 +175,14 @@ func reportEtcdSnapshot(ctx context.Context, a *term.App, e *EtcdSnapshot) error
 	a.PrintWarnings(e.Warnings())
 	if a.IsJSON() {
 		backup := term.Object{"name": name, "format": "etcd", "etcd_keys": s.Keys, "leases": s.Leases,
-			"revision": s.Revision, "users": s.Policy.Len(), "etcd_snapshot": e.Object()}
+			"revision": s.Revision, "users": e.policy().Len(), "etcd_snapshot": e.Object()}
 		return a.PrintJSON(term.Object{"source": name, "clean": true, "backups": []term.Object{backup},
 			"ranges": []term.Object{}, "gaps": []term.Object{}, "damage": []term.Object{},
 			"latest": nil, "warnings": term.OrEmpty(e.Warnings())})
 	}
 	_, err = fmt.Fprintf(a.Stdout,
 		"intact: %s: an etcd snapshot with %d keys and %d leases at revision %d, and %d users\nA restore leaves out:\n  %s\n",
-		name, s.Keys, s.Leases, s.Revision, s.Policy.Len(), strings.Join(e.LeftOutLines(), "\n  "))
+		name, s.Keys, s.Leases, s.Revision, e.policy().Len(), strings.Join(e.LeftOutLines(), "\n  "))
 	return err
 }
 
@@ -193,7 +196,7 @@ func (e *EtcdSnapshot) LeftOutLines() []string {
 	if e.IsFromArakoon() {
 		return []string{
 			"Arakoon's native keys, the history and the owners of leases. Only arakoon backup create saves everything.",
-			fmt.Sprintf("Credentials and rights that etcd cannot hold: %s.", describeNames(s.Omitted)),
+			fmt.Sprintf("If etcd runs on it, the credentials and rights that etcd cannot hold: %s.", describeNames(s.Omitted)),
 			leaseTime,
 		}
 	}
@@ -240,7 +243,13 @@ func (e *EtcdSnapshot) Warnings() (warnings []string) {
 	if slices.Contains(s.Alarms.First, etcdsnapshot.AlarmCorrupt) {
 		warnings = append(warnings, "etcd had raised the alarm CORRUPT, so the data of its members differed. Next: check that the snapshot was taken from a healthy member")
 	}
-	if e.IsFromArakoon() && !s.Policy.Open() && !slices.ContainsFunc(s.Policy.EtcdUsers(), isUsableRoot) {
+	if s.OwnPolicy == nil && s.Omitted.Count > 0 {
+		warnings = append(warnings, fmt.Sprintf("some credentials and rights of Arakoon's users are omitted: %s. "+
+			"etcd's users or roles have changed since Arakoon saved the snapshot, or another release has saved it. "+
+			"Next: set them again with arakoon user. If no admin can log in, restore the snapshot with arakoon restore --admin NAME",
+			describeNames(s.Omitted)))
+	}
+	if e.IsFromArakoon() && !e.policy().Open() && !slices.ContainsFunc(s.Policy.EtcdUsers(), isUsableRoot) {
 		warnings = append(warnings, "the snapshot requires authentication, but lacks the user root, its role or its password. "+
 			"Unlike Arakoon, etcd needs that user for its health checks and to expire leases, and other admins may be unable "+
 			"to log in. Next, before a move to etcd: run etcdctl user add root (or user passwd root) and "+
@@ -260,7 +269,7 @@ func (e *EtcdSnapshot) Object() term.Object {
 	names := func(n etcdsnapshot.Names) term.Object {
 		return term.Object{"count": n.Count, "names": term.OrEmpty(n.First)}
 	}
-	return term.Object{"auth_enabled": !s.Policy.Open(), "keys_without_lease": names(s.Orphans),
+	return term.Object{"auth_enabled": !e.policy().Open(), "keys_without_lease": names(s.Orphans),
 		"left_out": term.Object{"history": s.History, "access": names(s.Omitted),
 			"members": len(s.Members), "alarms": names(s.Alarms)}}
 }
