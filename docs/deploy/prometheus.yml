@@ -1,5 +1,6 @@
 # An example Prometheus configuration. alerts.yml and dashboard.json require a job name that starts
-# with "arakoon", and the labels cluster and node on every target.
+# with "arakoon", is "etcd" or ends with "-etcd". The label node is optional. The label cluster is
+# needed if Prometheus scrapes more than one cluster.
 # Set admin_port and admin_ip in each node's section of the Arakoon configuration file.
 global:
   scrape_interval: 15s

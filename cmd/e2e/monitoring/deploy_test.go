@@ -93,6 +93,9 @@ func prometheusConfig(t *testing.T, targets []*target) string {
 	config := strings.ReplaceAll(global, "_interval: 15s", "_interval: 1s") + separator
 	for _, c := range targets {
 		replacements := []string{"/etc/prometheus/ricky", filepath.Dir(c.Config().TLS.CA), "ricky", c.name}
+		if c.name == votesCluster { // as after a conversion of etcd, whose scrape job stays
+			replacements = append([]string{"arakoon-ricky", "etcd"}, replacements...)
+		}
 		for i, node := range c.Config().Nodes {
 			replacements = append(replacements, fmt.Sprintf("192.168.1.1%d:4020", i), fmt.Sprint("127.0.0.1:", node.AdminPort))
 		}

@@ -28,12 +28,12 @@ type collector struct {
 	s        *Server
 	registry *prometheus.Registry
 	started  time.Time
-	version  [3]string  // release version, VCS commit and Go version
+	version  [4]string  // release version, VCS commit, Go version and node name
 	scraping sync.Mutex // held by Gather
 }
 
 func newCollector(s *Server) *collector {
-	m := &collector{s: s, registry: prometheus.NewRegistry(), started: time.Now(), version: buildLabels(s.cfg.Release)}
+	m := &collector{s: s, registry: prometheus.NewRegistry(), started: time.Now(), version: buildLabels(s.cfg.Release, s.cfg.Name)}
 	m.registry.MustRegister(m, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return m
 }
@@ -47,7 +47,7 @@ func (m *collector) Gather() ([]*dto.MetricFamily, error) {
 }
 
 // buildLabels returns the label values of the arakoon_build_info metric.
-func buildLabels(version string) [3]string {
+func buildLabels(version, name string) [4]string {
 	commit := "unknown"
 	if b, ok := debug.ReadBuildInfo(); ok {
 		for _, set := range b.Settings {
@@ -56,7 +56,7 @@ func buildLabels(version string) [3]string {
 			}
 		}
 	}
-	return [3]string{version, commit, runtime.Version()}
+	return [4]string{version, commit, runtime.Version(), name}
 }
 
 // A metric is a Prometheus descriptor together with its value type.
@@ -81,7 +81,7 @@ func histogram(name, help string, labels ...string) metric {
 // The label names job, instance, cluster and node must not be used, because the scrape
 // configuration attaches them to each target.
 var (
-	mBuild      = gauge("build_info", "Always 1. The labels give the version of the binary.", "version", "commit", "go_version")
+	mBuild      = gauge("build_info", "Always 1. The labels give the version of the binary and the name of the node.", "version", "commit", "go_version", "name")
 	mUpSince    = gauge("up_since_timestamp_seconds", "Start time of the process in Unix seconds.")
 	mIsMaster   = gauge("is_master", "1 if this node is master and is serving requests under a lease.")
 	mLag        = gauge("lag_seconds", "Time by which the state of this node trails that of the master.")
