@@ -73,8 +73,8 @@ func tokenOf(ctx context.Context) *string {
 // joinSession makes the user of the call's token the user of the call, if policy accepts the token and it has
 // not expired.
 //
-// A token expires only for new calls. etcd's Go client does not log in again for an open stream, so it
-// would otherwise lose its watches.
+// A token expires only for new calls, except as described at fixedTokenExpired. etcd's Go client does not log in again
+// for an open stream, so it would otherwise lose its watches.
 func (c *caller) joinSession(policy *auth.Policy) {
 	if c.token == nil {
 		return
@@ -86,6 +86,13 @@ func (c *caller) joinSession(policy *auth.Policy) {
 		c.account = c.session.account
 		c.tokenIssued = issued
 	}
+}
+
+// fixedTokenExpired reports whether the call's token has a fixed lifetime that has ended since the call began. As in
+// etcd, an open stream then keeps its watchers, but can neither add one nor renew a lease. The thief of a token could
+// otherwise use it for as long as the stream lasts.
+func (s *Server) fixedTokenExpired(c *caller) bool {
+	return s.cfg.FixedTokenTTL && c.session != nil && !s.node.Policy().Open() && !s.cfg.Tokens.Use(c.user, c.tokenIssued)
 }
 
 // hasRole reports whether the caller may use more than a minimum of the node's resources.
@@ -103,6 +110,9 @@ func (s *Server) identify(ctx context.Context, method string) error {
 	c := callerOf(ctx)
 	if c.session != nil || method == pb.Auth_Authenticate_FullMethodName || strings.HasPrefix(method, healthService) {
 		return nil
+	}
+	if method == metricsMethod && (s.cfg.EtcdFlags || c.token == nil && !c.conn.unidentified) {
+		return nil // the policy does not matter, and a scrape must succeed without a master
 	}
 	if c.token == nil && (c.user == c.conn.user || !s.node.PolicyPending()) {
 		refusal := c.checkCredentials(s.node.Policy(), method)
@@ -135,7 +145,7 @@ func (c *caller) checkCredentials(policy *auth.Policy, method string) error {
 			return rpctypes.ErrGRPCPermissionDenied // a JSON call, whose user may yet be added natively
 		}
 		return rpctypes.ErrGRPCUserEmpty // the certificate is ignored, and a client that has a password then logs in
-	case c.conn.user != command.Anonymous || policy.Open() || policy.HasUser(command.Anonymous) || needsNoUser(method):
+	case c.conn.user != command.Anonymous || policy.Open() || policy.HasUser(command.Anonymous) || method == pb.Auth_AuthStatus_FullMethodName:
 		return nil
 	default:
 		return rpctypes.ErrGRPCUserEmpty
@@ -149,12 +159,6 @@ func (s *Server) denial(c *caller) error {
 		return rpctypes.ErrGRPCPermissionDenied
 	}
 	return cmp.Or(c.checkCredentials(s.node.Policy(), pb.KV_Range_FullMethodName), rpctypes.ErrGRPCPermissionDenied)
-}
-
-// needsNoUser reports whether a port that admits anonymous clients serves a method to them even if
-// there is no user command.Anonymous.
-func needsNoUser(method string) bool {
-	return method == pb.Auth_AuthStatus_FullMethodName || method == metricsMethod
 }
 
 // currentPolicy returns the users and roles with a linearizable read.

@@ -295,3 +295,62 @@ func TestEtcdEnforcesThePredefinedRolesInASnapshot(t *testing.T) {
 	m.etcdctl("user", "grant-role", "root", "root", "--user", "operator:secret")
 	require.Equal(t, "200", httpStatus(m.clients+"/health"))
 }
+
+func TestTheMetricsNeedNoMoreThanTheirListener(t *testing.T) {
+	s := newSecuredSite(t, etcdcluster.Current, 1, true)
+	m := s.members[0]
+	plain := newMembers(t, 1, "http", "http")[0].clients
+	m.set("LISTEN_CLIENT_URLS=" + m.clients + "," + plain)
+	for _, binary := range []string{etcdcluster.Binary(t), harness.NamedEtcd(t, harness.Binary(t))} {
+		s.stop()
+		s.serve(binary)
+		s.must(m, "root", "get key")
+		for _, name := range []string{"root", "certified", "nobody"} {
+			path := s.certificates[name]
+			status := httpStatus("--cacert", s.ca+".crt", "--cert", path+".crt", "--key", path+".key", m.clients+"/metrics")
+			require.Equal(t, "200", status, "%s at %s", name, binary)
+		}
+		require.Empty(t, httpStatus("--cacert", s.ca+".crt", m.clients+"/metrics"), binary)
+		require.Equal(t, "200", httpStatus(plain+"/metrics"), binary)
+		require.Equal(t, "200", httpStatus("-H", "Authorization: expired", plain+"/metrics"), binary)
+	}
+}
+
+func TestARestoreWithEtcdutlKeepsNativeCredentialsUntilEtcdChangesItsUsers(t *testing.T) {
+	s := newSite(t, etcdcluster.Current, 1, "http")
+	m := s.members[0]
+	serve := func(binary string) {
+		launchAs(binary, m)
+		m.waitReady()
+	}
+	arakoon := harness.NamedEtcd(t, harness.Binary(t))
+	serve(arakoon)
+	m.etcdctl("user", "add", "root:rootpw")
+	m.etcdctl("user", "grant-role", "root", "root")
+	m.etcdctl("auth", "enable")
+	m.arakoon("user", "add", "app", "--role", "write:app/", "--user", "root:rootpw")
+	passwd := exec.Command(harness.Binary(t), "user", "passwd", "app", "--user", "root:rootpw", "--endpoints", m.clients)
+	passwd.Stdin = strings.NewReader("apppw\n")
+	out, err := passwd.CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	snapshot := filepath.Join(t.TempDir(), "snapshot.db")
+	m.etcdctl("snapshot", "save", snapshot, "--user", "root:rootpw")
+
+	// etcd runs on the restored directory before it is converted.
+	restoreThroughEtcd := func(command ...string) {
+		s.kill()
+		s.restore(snapshot, s.members)
+		serve(etcdcluster.Binary(t))
+		m.etcdctl(append(command, "--user", "root:rootpw")...)
+		s.stop()
+		serve(arakoon)
+	}
+	const omission = "the password of app"
+	restoreThroughEtcd("put", "key", "value")
+	m.etcdctl("put", "app/key", "value", "--user", "app:apppw")
+	require.NotContains(t, m.log(), omission)
+
+	restoreThroughEtcd("user", "delete", "app")
+	require.Equal(t, "root", m.etcdctl("user", "list", "--user", "root:rootpw"))
+	require.Contains(t, m.log(), omission)
+}
