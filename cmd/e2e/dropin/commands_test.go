@@ -34,7 +34,7 @@ var commandUses = []struct{ line, refusal string }{
 	{"node serve-alone m1", "is not waiting for voters"}, {"node inspect log", "its directory"}, {"node inspect store", "its file"},
 	{"cluster master", ""}, {"cluster features", ""}, {"cluster locality", ""},
 	{"cluster bench --duration 100ms", ""},
-	{"cluster bootstrap", hint}, {"cluster check-datacentre a", "--data-dir"}, {"cluster recover m1", "--data-dir"},
+	{"cluster bootstrap", hint}, {"cluster check-datacentre a", hint}, {"cluster recover m1", "--data-dir"},
 	{"config check", hint}, {"config node m3=127.0.0.5", hint}, {"config bundle", hint},
 	{"backup create saved --node m1", ""}, {"backup list saved", ""}, {"backup verify saved", ""}, {"load saved", ""},
 	{"backup init", noDestination}, {"backup changes k", noDestination}, {"backup undo 1", noDestination},

@@ -14,7 +14,6 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/internal/connect"
 	"github.com/openvstorage/arakoon-go/cmd/internal/datafile"
 	"github.com/openvstorage/arakoon-go/cmd/internal/dump"
-	"github.com/openvstorage/arakoon-go/cmd/internal/etcdflags"
 	"github.com/openvstorage/arakoon-go/cmd/internal/prove"
 	"github.com/openvstorage/arakoon-go/cmd/internal/term"
 	"github.com/openvstorage/arakoon-go/realnet/config"
@@ -24,7 +23,6 @@ import (
 func CheckDatacentreCommand(a *term.App) *cobra.Command {
 	var dump string
 	var atBase bool
-	var dataDirs []string
 	c := &cobra.Command{
 		Use:   "check-datacentre DATACENTRE",
 		Short: "Check that one datacentre's files contain every acknowledged update",
@@ -45,7 +43,12 @@ To continue the cluster from these files, use "arakoon cluster recover".`,
   arakoon cluster check-datacentre west --config cluster.ini -o json`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			cfg, err := datacentreConfig(a, args[0], dataDirs)
+			if connect.ConfigPath(a) == "" {
+				return term.UsageErrorf(
+					"no configuration file specified: pass --config FILE, which lists the nodes' directories, " +
+						"or --cluster NAME for a colocated cluster")
+			}
+			cfg, _, err := connect.LoadNodes(a, connect.ConfigPath(a))
 			if err != nil {
 				return err
 			}
@@ -73,37 +76,12 @@ To continue the cluster from these files, use "arakoon cluster recover".`,
 			return printProof(a, args[0], p)
 		},
 	}
-	c.Flags().StringArrayVar(&dataDirs, "data-dir", nil, "data `directory` of one of the nodes, instead of --config (repeatable)")
 	c.Flags().StringVar(&dump, "dump", "", "write all keys and values to this file")
 	c.Flags().BoolVar(&atBase, "at-base", false, "dump only the updates that are known to be chosen")
 	// These flags remain for scripts that were written before "cluster recover" existed.
 	c.Flags().Lookup("dump").Hidden = true
 	c.Flags().Lookup("at-base").Hidden = true
 	return c
-}
-
-// datacentreConfig returns a configuration in which dc consists of the nodes in dataDirs. If there are none, it loads the
-// configuration file.
-func datacentreConfig(a *term.App, dc string, dataDirs []string) (*config.Config, error) {
-	if len(dataDirs) == 0 && connect.ConfigPath(a) == "" {
-		return nil, term.UsageErrorf("no configuration file specified: pass --config FILE, which lists the nodes' directories, " +
-			"--cluster NAME for a colocated cluster, or --data-dir DIR for each node")
-	}
-	if len(dataDirs) == 0 {
-		cfg, _, err := connect.LoadNodes(a, connect.ConfigPath(a))
-		return cfg, err
-	}
-	cfg := &config.Config{}
-	for _, dir := range dataDirs {
-		found := etcdflags.ConfigIn(dir)
-		if found == nil {
-			return nil, term.UsageErrorf("--data-dir %s: the directory holds no readable log", dir)
-		}
-		found.Nodes[0].Datacentre = dc
-		cfg.ClusterID = found.ClusterID
-		cfg.Nodes = append(cfg.Nodes, found.Nodes[0])
-	}
-	return cfg, nil
 }
 
 // proveOptions returns the options for prove.Examine. They list the data directories of all
