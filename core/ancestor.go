@@ -111,6 +111,9 @@ type Recovery struct {
 	// branches. They were recovered from the old cluster or from one of its ancestors. A clone
 	// ignores them.
 	Abandoned []Incarnation
+	// HeldVersion, unless it is zero, is the protocol version of the new cluster. The version of the old state takes
+	// its place if that is higher.
+	HeldVersion byte
 }
 
 // ErrMembershipTooLarge is returned by Recovery.Found if the members exceed the limits of a Membership.
@@ -144,8 +147,8 @@ func (r *Recovery) Found() (*Genesis, []byte, error) {
 		old = Membership{Voters: r.Voters, Learners: r.Learners, LastID: old.LastID}
 	}
 	m := r.membership(old, original)
-	g := r.genesis(old, m.Voters[0], s.Lineage)
-	m.Voters[0].Founder = g.Awaited > 0
+	g := r.genesis(old, m.Voters[0], s)
+	m.Voters[0].Founder = g.Awaited > 0 && g.Version >= FormingSince
 	if err := g.validate(); err != nil {
 		return nil, nil, err
 	}
@@ -206,9 +209,9 @@ func (r *Recovery) membership(old, original Membership) Membership {
 	return m
 }
 
-func (r *Recovery) genesis(old Membership, survivor Member, lineage Lineage) *Genesis {
+func (r *Recovery) genesis(old Membership, survivor Member, s Setting) *Genesis {
 	g := &Genesis{ClusterID: r.Genesis.ClusterID, Cluster: r.Cluster, Alpha: cmp.Or(r.Genesis.Alpha, DefaultAlpha), Delta: r.Genesis.Delta,
-		Rule: r.Genesis.Rule, Version: Version, Start: r.Start}
+		Rule: r.Genesis.Rule, Version: max(cmp.Or(r.HeldVersion, Version), s.Version), Start: r.Start}
 	g.Voters = []Voter{{Name: survivor.Name, Member: survivor.ID, Incarnation: survivor.Incarnation, Datacentre: survivor.Datacentre}}
 	voters := r.intendedVoters(old)
 	g.Returning = slices.DeleteFunc(slices.Clone(voters), func(name string) bool { return name == survivor.Name })
@@ -227,7 +230,7 @@ func (r *Recovery) genesis(old Membership, survivor Member, lineage Lineage) *Ge
 			g.Ancestors = withAncestor(g.Ancestors, Ancestor{Cluster: cluster})
 		}
 	}
-	g.Ancestors = withAncestor(g.Ancestors, r.ancestor(lineage))
+	g.Ancestors = withAncestor(g.Ancestors, r.ancestor(s.Lineage))
 	return g
 }
 

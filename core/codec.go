@@ -23,6 +23,9 @@ const (
 // encoded envelope.
 const envelopeVersion = 3
 
+// envelopeHolds is the bit of the first byte that encodes Envelope.Holds.
+const envelopeHolds = 0x80
+
 // ErrEnvelope is wrapped by every error that DecodeEnvelope returns.
 var ErrEnvelope = errors.New("core: malformed envelope")
 
@@ -34,13 +37,17 @@ var ErrEnvelope = errors.New("core: malformed envelope")
 //	|   u8    |  u8  |  u8  | u8 |   16    |   16    |  16   |  u64  | by kind |
 //	+---------+------+------+----+---------+---------+-------+-------+---------+
 //
-// The first byte is the protocol version plus 3. The sender's Branch follows the epoch: commit
-// index u64, checksum u32, and the Lineage with a u16 length. The Clock (u64)
-// comes next in the message kinds that have one. The message kinds that carry the sender's user
+// The first byte is the protocol version plus 3, and its highest bit is Envelope.Holds.
+// The sender's Branch follows the epoch: commit index u64, checksum u32, and the Lineage with a u16 length.
+// The Clock (u64) comes next in the message kinds that have one. The message kinds that carry the sender's user
 // functions have them before the body, as a u16 length followed by the hashes.
 // Package core/frame adds framing and checksums, and can put many envelopes in one frame.
 func AppendEnvelope(dst []byte, e *Envelope) []byte {
-	dst = append(dst, envelopeVersion+max(e.Version, OldestVersion), byte(e.Msg.Kind()), byte(e.From), byte(e.To))
+	first := envelopeVersion + max(e.Version, OldestVersion)
+	if e.Holds && e.Version >= holdSince {
+		first |= envelopeHolds
+	}
+	dst = append(dst, first, byte(e.Msg.Kind()), byte(e.From), byte(e.To))
 	dst = append(dst, e.Cluster[:]...)
 	dst = append(dst, e.FromInc[:]...)
 	dst = append(dst, e.ToInc[:]...)
@@ -183,13 +190,14 @@ func (d *decoder) placeTrailer(e *Envelope) {
 // never panics, and allocates at most a small multiple of len(b).
 func DecodeEnvelope(b []byte) (Envelope, error) {
 	d := newDecoder(b)
-	version := d.U8() - envelopeVersion
+	first := d.U8()
+	version := first&^envelopeHolds - envelopeVersion
 	if version < OldestVersion || version > Version {
 		return Envelope{}, fmt.Errorf("%w: protocol version %d, but this binary supports only %d to %d",
 			ErrEnvelope, version, OldestVersion, Version)
 	}
 	kind := MessageKind(d.U8())
-	e := Envelope{From: Seat(d.U8()), To: Seat(d.U8()),
+	e := Envelope{From: Seat(d.U8()), To: Seat(d.U8()), Holds: first&envelopeHolds != 0,
 		Cluster: d.incarnation(), FromInc: d.incarnation(), ToInc: d.incarnation()}
 	if version > OldestVersion {
 		e.Version = version
@@ -209,7 +217,7 @@ func DecodeEnvelope(b []byte) (Envelope, error) {
 	if version >= placesSince {
 		d.placeTrailer(&e)
 	}
-	if e.Msg == nil || !d.Done() || !e.Functions.wellFormed() {
+	if e.Msg == nil || !d.Done() || !e.Functions.wellFormed() || e.Holds && version < holdSince {
 		return Envelope{}, fmt.Errorf("%w: kind %d, %d bytes", ErrEnvelope, kind, len(b))
 	}
 	return e, nil

@@ -71,6 +71,7 @@ func TestEnvelope_TheFieldsOfVersion9RoundTrip(t *testing.T) {
 	} {
 		env := enveloped(msg)
 		env.Version = placesSince
+		env.Holds = true
 		env.HeldID = 5
 		env.Window = Window{Len: 6, Sum: 7}
 		env.QuietFrom = 6

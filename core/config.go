@@ -102,6 +102,9 @@ type Config struct {
 	// MaxVersion is the highest protocol version that this node supports. Zero selects Version.
 	// Only simulated nodes use a lower value.
 	MaxVersion byte
+	// HeldVersion, unless it is zero, is the protocol version above which this node does not let the cluster rise.
+	// The node still supports MaxVersion, so it keeps working in a cluster that has already risen.
+	HeldVersion byte
 	// Functions is the set of user functions that this node's state machine provides. It may
 	// contain at most MaxFunctions functions.
 	Functions FunctionSet

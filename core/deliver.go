@@ -337,6 +337,7 @@ func (n *Node) onMemberMessage(env *Envelope) {
 // envelope wraps msg in an Envelope addressed to the given peer.
 func (n *Node) envelope(to Seat, msg Message) Envelope {
 	env := Envelope{From: n.cfg.Self, To: to, Cluster: n.Cluster(), FromInc: n.cfg.Incarnation, ToInc: n.addressee(to, msg), Epoch: n.members.Epoch, Msg: msg}
+	env.Holds = n.cfg.wantedVersion() < n.cfg.maxVersion()
 	env.HeldID = n.members.heldID
 	env.Branch = n.Branch()
 	env.Window = n.window(n.learner.commit, MaxWindowLen, MaxWindowBytes)

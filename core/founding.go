@@ -21,6 +21,10 @@ import "slices"
 //
 // The end of this second wait is a membership entry, so that it holds for every later master.
 
+// FormingSince is the protocol version that introduced the second wait. A cluster that is held at an older version
+// serves as soon as it has a master.
+const FormingSince = 9
+
 // ServeAlone is an operator's statement that the voters for which the survivor waits are gone. It ends both waits.
 // The statement lasts until the process ends, but a wait that has ended never returns. It also overrides the rules of
 // solitary.go for good.

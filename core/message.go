@@ -77,6 +77,9 @@ type Envelope struct {
 	// Version is the protocol version in which the envelope is encoded. Both nodes must support it.
 	// Zero means OldestVersion.
 	Version byte
+	// Holds is set if the sender holds the cluster below the newest version that it supports (see Config.HeldVersion).
+	// It is not encoded before protocol version 9.
+	Holds bool
 	// Functions is the set of the sender's user functions. It is sent only with Heartbeat,
 	// HeartbeatReply, Nack and Report messages.
 	Functions FunctionSet

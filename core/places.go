@@ -27,6 +27,12 @@ func (n *Node) guardsPlaces() bool {
 	return version >= placesSince
 }
 
+// needsPlaces reports whether m has a field that nodes cannot read before placesSince.
+func (m Membership) needsPlaces() bool {
+	all := slices.Concat(m.withReservations(), []Member{m.Change.Added})
+	return slices.ContainsFunc(all, func(v Member) bool { return v.flags() >= memberHasJoined })
+}
+
 // Place describes a member or a reservation to an empty node that wants to join. Nodes exchange it as JSON, so the
 // names of its fields must not change.
 type Place struct {

@@ -289,6 +289,7 @@ func (n *Node) proposeForVote(name string) bool {
 func (n *Node) proposeMembers(m Membership) {
 	assert(!n.changingMembers(), "the membership changes one step at a time")
 	assert(m.Instance == n.members.Instance, "a new membership is derived from the current one")
+	assert(n.guardsPlaces() || !m.needsPlaces(), "a membership enters the log only after every node can read it")
 	m.Instance = n.nextInstance()
 	if m.Change != (Change{}) {
 		m.Change.From = m.Instance + n.identity.genesis.ChangeDelay()

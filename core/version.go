@@ -16,6 +16,11 @@ import (
 // a KindVersion entry has been chosen. The features of a version enter the log only after that
 // entry, so every node can read every entry. The cluster version can never be lowered.
 //
+// An operator keeps the way back to the previous release open by holding the cluster version (see
+// Config.HeldVersion). A node that holds it uses its connections like any other, but marks its messages,
+// and is then counted as if it supported only the previous version. Whatever a node stores must
+// therefore depend on the cluster version, and never on the version of a message.
+//
 // To introduce a version, add it to this list, and extend the functions that return the lowest
 // version for a value, a record, a message or an update: Value.MinVersion, Record.MinVersion,
 // Envelope.EncodableIn and command.NeedsVersion. The uses of confirmSince are an example.
@@ -43,12 +48,16 @@ import (
 //	   Messages and handshakes show whether a history has updates, and a history without any yields (see yield.go).
 //	   A ReportReply carries the lease period of the master.
 //	   Heartbeats, their responses and the incident file record a dispute about digests (see dispute.go).
+//	   Every message shows whether its sender holds the cluster version (see Envelope.Holds).
 const (
 	// OldestVersion is the lowest protocol version that this binary supports.
 	OldestVersion byte = 6
 	// Version is the highest protocol version that this binary supports.
 	Version byte = 9
 )
+
+// holdSince is the protocol version that introduced Envelope.Holds.
+const holdSince = 9
 
 // ErrOldCluster is returned for the log of a cluster that was created before OldestVersion, even if
 // the cluster was upgraded later. Such a log may contain entries whose rules this binary does not
@@ -80,6 +89,11 @@ func (e *NewerError) Error() string {
 // maxVersion returns the highest protocol version that this node supports.
 func (c *Config) maxVersion() byte {
 	return cmp.Or(c.MaxVersion, Version)
+}
+
+// wantedVersion returns the highest protocol version to which this node lets the cluster rise.
+func (c *Config) wantedVersion() byte {
+	return cmp.Or(c.HeldVersion, c.maxVersion())
 }
 
 // MaxVersion returns the highest protocol version that this node supports.
@@ -123,40 +137,47 @@ func (n *Node) Batch(stamp WallTime, updates [][]byte) Value {
 	return StampedBatch(stamp, updates)
 }
 
-// peerVersion records the protocol version of the most recent message from a peer.
+// peerVersion records the highest protocol version to which the most recent message from a peer has consented.
 type peerVersion struct {
 	version byte
 	seenAt  Time // arrival time of the most recent message
 }
 
-// noteVersion records that the sender supports at least the protocol version of its message. Only
-// messages addressed to this node's incarnation count. Otherwise an unrelated node could cause the
+// noteVersion records that the sender accepts the protocol version of its message, unless it holds the previous one.
+// Only messages addressed to this node's incarnation count. Otherwise an unrelated node could cause the
 // cluster version to be raised, which would lock out a voter that runs an older binary.
 func (n *Node) noteVersion(env *Envelope) {
 	if env.ToInc != n.cfg.Incarnation {
 		return
 	}
-	n.learner.peers[env.From].protocol = peerVersion{max(env.Version, OldestVersion), n.now}
+	version := max(env.Version, OldestVersion)
+	if env.Holds {
+		version = min(version, Version-1)
+	}
+	n.learner.peers[env.From].protocol = peerVersion{version, n.now}
 }
 
 // raiseVersion proposes raising the cluster's protocol version to the highest version that all
-// nodes support. The master must have received a message from every voter within the last lease
+// nodes accept. The master must have received a message from every voter within the last lease
 // period, possibly from a replacement disk that cannot vote yet. Voters that have been absent since
 // the bootstrap are exempt. Any other node that was in contact during that period, such as a
 // learner, also limits the version.
+//
+// The former voters for which a recovered cluster waits count as voters, because any of them may hold the version.
 func (n *Node) raiseVersion() {
 	current, _ := n.Version()
-	if n.cfg.maxVersion() <= current || n.FreeSlots() == 0 || n.kindInFlight(KindVersion) {
+	all := n.cfg.wantedVersion()
+	if all <= current || n.FreeSlots() == 0 || n.kindInFlight(KindVersion) {
 		return
 	}
-	all := n.cfg.maxVersion()
 	for seat, p := range n.learner.peers {
 		recent := p.protocol.version != 0 && n.now <= p.protocol.seenAt.Add(n.cfg.LeasePeriod)
 		switch {
 		case Seat(seat) == n.cfg.Self:
 		case recent:
 			all = min(all, p.protocol.version)
-		case p.voter != nil && !p.voter.Incarnation.IsZero():
+		case p.voter != nil && !p.voter.Incarnation.IsZero(),
+			n.identity.genesis.AwaitsReturn(n.members.Membership, n.NameOf(Seat(seat))):
 			return
 		case p.protocol.version != 0 && n.now <= p.protocol.seenAt.Add(n.cfg.diskTimeout()):
 			// A learner with a longer lease period reports less often.
@@ -169,9 +190,9 @@ func (n *Node) raiseVersion() {
 }
 
 // bootstrapVersion returns the value of Genesis.Version for a new cluster, which is the highest
-// protocol version that all the given voters support.
+// protocol version that all the given voters accept.
 func (n *Node) bootstrapVersion(voters SeatSet) byte {
-	all := n.cfg.maxVersion()
+	all := n.cfg.wantedVersion()
 	for seat, p := range n.learner.peers {
 		if voters.Has(Seat(seat)) && Seat(seat) != n.cfg.Self {
 			all = min(all, p.protocol.version)

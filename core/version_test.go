@@ -109,6 +109,72 @@ func TestVersion_WaitsForASilentVoterAndNotForAWipedOne(t *testing.T) {
 	require.False(t, c.hosts[2].node.Voter())
 }
 
+// setHold restarts a node with the given Config.HeldVersion.
+func (c *cluster) setHold(k int, version byte) {
+	c.hosts[k].cfg.HeldVersion = version
+	c.crash(k)
+	c.restart(k)
+}
+
+// requireVersion requires that the cluster works, and that all nodes then settle at the given version.
+func (c *cluster) requireVersion(want byte) {
+	c.t.Helper()
+	c.update()
+	c.run(10 * testLease)
+	require.Equal(c.t, []byte{want, want, want}, c.versions())
+}
+
+// heldBy returns a new cluster of three nodes, of which one holds the previous version.
+func heldBy(t *testing.T, holder int) *cluster {
+	c := newCluster(t, 3)
+	c.hosts[holder].cfg.HeldVersion = Version - 1
+	for _, h := range c.hosts {
+		c.start(h)
+	}
+	return c
+}
+
+func TestHold_OneVoterHoldsTheClusterUntilItsOptionIsRemoved(t *testing.T) {
+	for holder := range 3 {
+		c := heldBy(t, holder)
+		c.requireVersion(Version - 1)
+		c.crash(holder)
+		c.requireVersion(Version - 1)
+		c.newDisk(c.hosts[holder])
+		c.requireVersion(Version - 1)
+		c.setHold(holder, 0)
+		c.requireVersion(Version)
+	}
+}
+
+func TestHold_HasNoEffectOnceTheVersionHasRisen(t *testing.T) {
+	c := bootstrapped(t, "a b c")
+	for k := range c.hosts {
+		c.setHold(k, Version-1)
+	}
+	c.requireVersion(Version)
+	c.newDisk(c.hosts[2])
+	c.until("the vote of the empty node", 20*testLease, func() bool { return c.hosts[2].node.Voter() })
+}
+
+func TestHold_ARecoveryKeepsItAndWaitsForEveryFormerVoter(t *testing.T) {
+	c := heldBy(t, 2)
+	c.update()
+	c.stopAll()
+	c.recoverOn(c.hosts[0], Recovery{HeldVersion: Version - 1})
+	require.False(t, c.hosts[0].node.Forming(), "the previous release could not read the membership")
+	c.newDisk(c.hosts[1])
+	c.requireVersion(Version - 1)
+	c.newDisk(c.hosts[2])
+	c.requireVersion(Version - 1)
+	c.setHold(2, 0)
+	c.requireVersion(Version)
+
+	c.stopAll()
+	c.recoverOn(c.hosts[0], Recovery{HeldVersion: Version - 1})
+	require.Equal(t, Version, c.versions()[0], "a recovery never lowers the version")
+}
+
 func TestNewerError_NamesTheNextStep(t *testing.T) {
 	newer := append([]byte{settingVersion + 1, Version + 1, 7, 0, 0, 0, 0, 0, 0, 0}, "what nobody knows yet"...)
 	_, err := DecodeSetting(newer)

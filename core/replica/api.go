@@ -66,7 +66,7 @@ var (
 	ErrReadOnly = errors.New("this node is read-only")
 	// ErrOldVersion is returned if the cluster's protocol version is lower than
 	// Request.NeedsVersion. The update was not executed.
-	ErrOldVersion = fmt.Errorf("not all nodes support protocol version %d yet", core.Version)
+	ErrOldVersion = fmt.Errorf("the cluster does not use protocol version %d yet", core.Version)
 	// ErrBehind is returned for an update or a linearizable read if this node trails the master by so much
 	// that the request would probably time out. The request was not executed, and can be sent to another node.
 	ErrBehind = errors.New("this node is too far behind the master")

@@ -255,6 +255,7 @@ type ProtocolStatus struct {
 	// node supports.
 	Version, MaxVersion byte
 	Since               core.Instance
+	HeldVersion         byte     // see core.Config.HeldVersion
 	Functions           []string // names of the user functions registered on this node
 	// Awaited lists the datacentres without which the master cannot commit an update, although a majority
 	// responds.
@@ -283,7 +284,7 @@ type ProtocolStatus struct {
 func (r *Replica) protocolStatus() ProtocolStatus {
 	n := r.node
 	s := ProtocolStatus{Rule: n.Rule(), Setting: n.Setting(), Awaited: n.Awaited(), Differences: n.Differences(),
-		Divergence: n.Divergence(), UnverifiedCopy: n.UnverifiedCopy()}
+		Divergence: n.Divergence(), UnverifiedCopy: n.UnverifiedCopy(), HeldVersion: r.cfg.Core.HeldVersion}
 	for _, v := range n.Dissenters() {
 		s.Dissenters = append(s.Dissenters, v.Name)
 	}

@@ -32,6 +32,7 @@ func TestTextsMatchTheTable(t *testing.T) {
 	b.addErrors(t)
 	b.addRepairs()
 	b.addClocks()
+	b.addHolds()
 	b.addUnreadable()
 	const path = "testdata/texts.txt"
 	if *update {
@@ -97,6 +98,13 @@ func (b *table) addErrors(t *testing.T) {
 		require.ErrorIs(t, Explain(err), err)
 		b.add("error", Explain(err))
 	}
+}
+
+func (b *table) addHolds() {
+	const previous = core.Version - 1
+	b.add("hold", Hold(previous, previous))
+	b.add("hold, too late", Hold(previous, core.Version))
+	b.add("hold, ended by a recovery", HoldAfterRecovery(0, previous))
 }
 
 func (b *table) addRepairs() {

@@ -17,5 +17,6 @@
 //	members.go    refused and delayed changes of membership, and nodes without a vote
 //	damage.go     damaged and unreadable files
 //	clock.go      a clock that differs from the time of the log
+//	hold.go       a protocol version that an operator holds
 //	etcdflags.go  the steps that differ for a node that was started with etcd's flags
 package advice

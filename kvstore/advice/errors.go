@@ -23,7 +23,7 @@ var nextSteps = []struct {
 	{replica.ErrRejected, ". Next: check that all nodes have the same size limits"},
 	{replica.ErrHistoryKept, ". Next: " + Compact},
 	{replica.ErrSizeLimit, ". Next: " + ReduceData},
-	{replica.ErrOldVersion, ": upgrade all nodes (arakoon status shows which ones are outdated)"},
+	{replica.ErrOldVersion, ": upgrade all nodes, and remove " + holdOption + " where it is set (arakoon status shows both)"},
 	{replica.ErrNotArchived, ". Next: run arakoon status to see why archiving is behind, and collapse again when it " +
 		"has caught up"},
 	{core.ErrNoDestination, ". Next: set backup_destination in the configuration file of every node, and restart the " +

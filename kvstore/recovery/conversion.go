@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -184,6 +185,7 @@ func (c *Conversion) found(offers []Offer, now time.Time, random func([]byte)) (
 	o := c.restore
 	o.Founder = c.Offer.Name
 	for _, offer := range offers {
+		o.HeldVersion = min(cmp.Or(o.HeldVersion, core.Version), cmp.Or(offer.HeldVersion, core.Version))
 		member := core.Member{Name: offer.Name, EtcdID: offer.ID, Address: offer.Address}
 		if offer.Learner {
 			o.Learners = append(o.Learners, member)

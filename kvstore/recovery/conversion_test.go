@@ -78,6 +78,7 @@ type conversionSim struct {
 	// acknowledged is the highest index that etcd has committed.
 	acknowledged uint64
 	cluster      core.Incarnation // of the first node that has served
+	version      byte             // protocol version that the cluster must get
 	refusals     int
 }
 
@@ -89,6 +90,11 @@ func newConversionSim(t *testing.T, seed uint64) *conversionSim {
 		m.etcd = Offer{Name: m.name, Learner: i >= voters, Cluster: "c", Applied: 1, Commit: 1, Last: 1, LastUpdate: 1}
 		require.NoError(t, writeDurably(m.home, EtcdDir, etcdFiles))
 		s.machines = append(s.machines, m)
+	}
+	s.version = core.Version
+	if seed%2 == 1 { // one member holds the version, whichever becomes the founder
+		s.version--
+		s.machines[0].etcd.HeldVersion = s.version
 	}
 	return s
 }
@@ -239,6 +245,7 @@ func (s *conversionSim) serve(m *machine) error {
 	require.NoError(s.t, err)
 	require.EqualValues(s.t, s.acknowledged, contents.MVCC.Keys, "an acknowledged update is lost")
 	require.Len(s.t, decoded(store.LogState().Setting).Members.Learners, len(s.machines)-1)
+	require.Equal(s.t, s.version, contents.Version)
 	return FinishConversion(m.home)
 }
 

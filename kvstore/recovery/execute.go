@@ -120,7 +120,7 @@ func (p *Plan) writeBase(work replica.File, owner core.Incarnation) (*kvstore.St
 // recovery describes what the new cluster keeps of the old one. setting is the result of the replay.
 func (p *Plan) recovery(setting []byte) core.Recovery {
 	r := core.Recovery{Genesis: p.genesis, Setting: core.NewestSetting(p.setting, setting), Through: p.Through, Tail: p.tail,
-		Survivor: p.opts.Survivor, Clone: p.opts.Clone, Alone: p.opts.Alone, Voters: p.opts.Voters}
+		Survivor: p.opts.Survivor, Clone: p.opts.Clone, Alone: p.opts.Alone, Voters: p.opts.Voters, HeldVersion: p.opts.HeldVersion}
 	for _, s := range p.Skipped {
 		for i := s.From; i <= s.Through; i++ {
 			r.Skipped = append(r.Skipped, i)

@@ -26,6 +26,8 @@ type Contents struct {
 	Repeatable bool
 	// AheadOfClock is true if Revision is above the value that corresponds to the current time.
 	AheadOfClock bool
+	// Version is the protocol version of the cluster that the state comes from, or 0 if the state records none.
+	Version byte
 }
 
 // ContentsOf summarizes a store that Rehearse has returned.
@@ -37,6 +39,8 @@ func ContentsOf(store *kvstore.Store, now time.Time) (Contents, error) {
 func contentsOf(store *kvstore.Store, fromKeySpace bool, now time.Time) (c Contents, err error) {
 	v := store.View().(*kvstore.View)
 	defer v.Release()
+	setting, _ := core.DecodeSetting(store.LogState().Setting) // core.Recovery.Found reports the error
+	c.Version = setting.Version
 	c.Users = v.Policy().Len()
 	c.Enforced = !v.Policy().Open()
 	if c.Keys, err = v.KeyCount(); err != nil {

@@ -17,6 +17,8 @@ type Offer struct {
 	ID      uint64 // the member keeps etcd's ID
 	Address string // the member's core.Member.Address in the new cluster
 	Learner bool
+	// HeldVersion is the protocol version at which the member holds the new cluster, or 0.
+	HeldVersion byte `json:",omitempty"`
 	// Cluster is a text that identifies etcd's cluster and all of its members, as this directory records them.
 	Cluster string
 	// Restored is true for a directory that has never had a leader, such as the output of "etcdutl snapshot restore".

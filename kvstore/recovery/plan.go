@@ -31,6 +31,8 @@ type Options struct {
 	Alone          bool   // whether the survivor serves without waiting for other voters (see core.Recovery)
 	// Voters, if not empty, replaces the members of the old cluster. A clone takes them from its configuration.
 	Voters []core.Member
+	// HeldVersion keeps the new cluster at an older protocol version (see core.Recovery).
+	HeldVersion byte
 }
 
 // Source locates the files of one node, which must not be running.

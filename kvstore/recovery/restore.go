@@ -39,6 +39,8 @@ type RestoreOptions struct {
 	Replace bool
 	// Alone lets the founder serve before a majority of Voters has joined it.
 	Alone bool
+	// HeldVersion keeps the new cluster at an older protocol version (see core.Recovery).
+	HeldVersion byte
 
 	// Admin names a user who becomes an admin on all keys, beside any other users, in a state whose access control
 	// is off. The restore turns it on. NoUsers accepts such a state as it is. If TLS is set, one of the two is
@@ -406,8 +408,8 @@ func (r *Restore) founding(now time.Time) (f founding, err error) {
 	original.ClusterID = o.ClusterID
 	original.Rule = o.Rule
 	f.Recovery = core.Recovery{Genesis: &original, Setting: r.store.LogState().Setting, Through: r.store.Applied(),
-		Survivor: *r.founder(),
-		Voters:   o.Voters, Learners: o.Learners, Clone: !o.Replace, Alone: o.Alone, Abandoned: o.Backup.clusters()}
+		Survivor: *r.founder(), HeldVersion: o.HeldVersion,
+		Voters: o.Voters, Learners: o.Learners, Clone: !o.Replace, Alone: o.Alone, Abandoned: o.Backup.clusters()}
 	// A later state is ahead of the clock if a machine's clock was wrong, or if it uses another scale.
 	for _, tl := range o.Backup.timelines() {
 		if info := newestBackup(tl); info != nil && info.Revision >= revisionAt(now) {

@@ -15,6 +15,8 @@ type Health struct {
 	Version    byte   `json:"cluster_version"`
 	MaxVersion byte   `json:"speaks"` // highest protocol version that the node supports
 	UpSeconds  int64  `json:"up_seconds"`
+	// HeldVersion is the node's option max_protocol_version, or 0 if that is not set. It has no effect if it is below Version.
+	HeldVersion byte `json:"max_protocol_version,omitempty"`
 	// LeasePeriodMS is the lease period that the node uses as master, in milliseconds.
 	LeasePeriodMS int64 `json:"lease_period_ms"`
 

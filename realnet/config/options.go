@@ -142,7 +142,10 @@ func optionsOf(c *Settings, n *NodeSettings) []Option {
 				"every node. `arakoon init` sets it to `admin`."},
 		{Section: SectionGlobal, Key: "max_protocol_version", Type: TypeInt, Extension: true,
 			Range: Range{int64(core.Version) - 1, int64(core.Version)}, field: &c.MaxProtocolVersion,
-			Description: "Holds the cluster at this protocol version, so that an upgrade can be undone."},
+			Description: "Keeps the cluster from moving above this protocol version, so that " +
+				"[an upgrade can be undone](../operations/maintenance.md#hold-the-protocol-version). Release 0.4.0 " +
+				"has version 8. One voter with this option holds the whole cluster. It also applies to a new, " +
+				"converted, recovered or restored cluster, but cannot lower the version of existing data."},
 		{Section: SectionGlobal, Key: "lease_period", Type: TypeInt,
 			Default: "10, or 750 ms if any node has an `etcd_port`",
 			Range:   Range{1, int64(core.MaxLease / time.Second)},

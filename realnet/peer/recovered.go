@@ -78,5 +78,6 @@ func (p *Peer) deliverFromHandshake(env core.Envelope) {
 	env.To = p.t.self
 	env.ToInc = p.t.incarnation
 	env.Version = core.Version
+	env.Holds = true // a handshake does not show whether the peer lets the cluster version rise
 	p.t.deliver(p.name, []core.Envelope{env}, len(core.AppendEnvelope(nil, &env)))
 }

@@ -201,7 +201,7 @@ func (c *Config) coreConfig(seed uint64) core.Config {
 	cc := core.Config{ClusterID: c.ClusterID, ClusterIncarnation: c.ClusterIncarnation, Self: core.Seat(c.self()), LeasePeriod: c.LeasePeriod,
 		DiskTimeout: c.DiskTimeout, Alpha: core.DefaultAlpha, Seed: seed, BootstrapWithout: c.BootstrapWithout, Rule: c.Rule, StableFor: c.StableFor, CatchUpOnly: c.CatchUpOnly,
 		ExplicitBootstrap: c.ExplicitBootstrap, LeaseReads: c.LeaseReads, SameEndpoint: address.SameEndpoint,
-		ListenFirst: c.listenFirst, JoinByAddress: c.EtcdFlags}
+		ListenFirst: c.listenFirst, JoinByAddress: c.EtcdFlags, HeldVersion: c.MaxProtocolVersion}
 	for i, n := range c.Nodes {
 		if n.Name == c.Master {
 			cc.Masters = cc.Masters.With(core.Seat(i))

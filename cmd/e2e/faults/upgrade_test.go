@@ -4,6 +4,7 @@ package faults
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -26,6 +27,7 @@ func TestRollingUpgradeKeepsClusterAvailable(t *testing.T) {
 	previous := build{"the previous release", harness.BinaryAt(t, harness.PreviousRelease), harness.PreviousVersion}
 
 	s := startUpgradeScenario(t, previous)
+	s.holdAndGoBack(t, previous, current)
 	s.upgrade(t, previous, current)
 	s.finishUpgrade(t)
 	s.verifyFiles(t)
@@ -43,6 +45,24 @@ func (s *scenario) finishUpgrade(t *testing.T) {
 	t.Helper()
 	s.finish(t)
 	require.Zero(t, s.load.refused.Load(), "operations that no node accepted within %v", longTimeout)
+}
+
+// holdAndGoBack upgrades all nodes with the protocol version held, and then rolls all of them back.
+func (s *scenario) holdAndGoBack(t *testing.T, from, to build) {
+	names := s.cluster.Names()
+	option := fmt.Sprintf("max_protocol_version = %d\n", from.version)
+	s.replaceInConfig(t, "[global]\n", "[global]\n"+option)
+	s.install(t, to, names...)
+	s.install(t, to, names...) // every node now starts from files that the new build has written
+	s.waitVersion(t, from.version)
+	require.Contains(t, string(s.command(t, "status")), fmt.Sprint("the protocol version is held at ", from.version))
+	s.install(t, from, names...)
+	s.replaceInConfig(t, option, "")
+}
+
+func (s *scenario) replaceInConfig(t *testing.T, old, replacement string) {
+	t.Helper()
+	require.NoError(t, s.cluster.Edit(func(text string) string { return strings.Replace(text, old, replacement, 1) }))
 }
 
 // upgrade upgrades two nodes, rolls them back, and then upgrades all three. If that raises the

@@ -86,6 +86,7 @@ func (c *conversion) run(ctx context.Context) error {
 	}
 	offer.Name = rc.Name
 	offer.Address = rc.Nodes[0].LogAddress()
+	offer.HeldVersion = rc.MaxProtocolVersion
 	offer.Disabled = c.disabled
 	state, err := recovery.BeginConversion(c.home, offer, recovery.RestoreOptions{
 		Backup: recovery.FromKeySpace(db), Files: files, ClusterID: c.cfg.ClusterID,

@@ -131,7 +131,7 @@ func recoverCluster(ctx context.Context, a *term.App, args []string, f *recoverF
 	o := recovery.Options{ClusterID: cfg.ClusterID, Sources: []recovery.Source{own}, Rule: cfg.Rule,
 		Store:    datafile.RecoveryOptions(a, cfg),
 		Survivor: configuredMember(cfg, n), Skip: skip, DropUnreadable: f.dropUnreadable,
-		Clone: f.clone, Alone: f.alone}
+		Clone: f.clone, Alone: f.alone, HeldVersion: cfg.MaxProtocolVersion}
 	if f.clone {
 		o.Voters = configuredVoters(cfg)
 	}

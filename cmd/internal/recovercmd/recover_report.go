@@ -34,6 +34,7 @@ type recoverReport struct {
 }
 
 func (r *recoverReport) print() error {
+	r.app.PrintWarnings(holdWarnings(r.cfg, r.contents))
 	if r.app.IsJSON() {
 		return r.app.PrintJSON(r.object())
 	}
@@ -56,6 +57,17 @@ func (r *recoverReport) print() error {
 		fmt.Fprintf(w, "This was a dry run, and nothing was changed. The new store needs about %d MiB of free space.\nNext: %s\n", r.plan.SpaceNeeded()>>20+1, r.commandLine())
 	}
 	return w.Flush()
+}
+
+// holdWarnings states what becomes of a hold of the protocol version. c is nil if the contents are unknown.
+func holdWarnings(cfg *config.Config, c *recovery.Contents) []string {
+	if c == nil {
+		return nil
+	}
+	if text := advice.HoldAfterRecovery(cfg.MaxProtocolVersion, c.Version); text != "" {
+		return []string{text}
+	}
+	return nil
 }
 
 func printSection(w io.Writer, title string, lines []string) {
@@ -114,6 +126,13 @@ func awaitedLines(g *core.Genesis) []string {
 		return nil
 	case g.Awaited == 0:
 		return []string{survivor + " serves at once, without waiting for the other voters."}
+	case g.Version < core.FormingSince:
+		return []string{
+			fmt.Sprintf("%s serves once it has been joined by %d of the voters %s. Because the protocol version is held, "+
+				"it does not wait for their copies, and new updates are on one disk until they vote.",
+				survivor, g.Awaited, strings.Join(g.Returning, ", ")),
+			advice.ServeAlone(survivor),
+		}
 	}
 	return []string{
 		fmt.Sprintf("%s serves no client until it has been joined by %d of the voters %s, and they have copied the data.",

@@ -254,7 +254,7 @@ func (r *restoreRun) run(ctx context.Context, files replica.Files) (err error) {
 	o := recovery.RestoreOptions{Backup: r.backup, Files: files, ClusterID: r.cfg.ClusterID, Rule: r.cfg.Rule, Founder: r.node.Name,
 		Store: datafile.RecoveryOptions(r.app, r.cfg), Replace: r.flags.replace, Admin: r.flags.admin,
 		NoUsers: r.flags.noUsers, TLS: r.node.TLSCert != "",
-		InitialAdmin: r.cfg.InitialAdmin, Voters: configuredVoters(r.cfg), Alone: r.flags.alone,
+		InitialAdmin: r.cfg.InitialAdmin, Voters: configuredVoters(r.cfg), Alone: r.flags.alone, HeldVersion: r.cfg.MaxProtocolVersion,
 		Progress: func(step recovery.Step, done, total int64) error {
 			reportRestoreStep(meter, step, done, total)
 			return ctx.Err()

@@ -32,7 +32,7 @@ func (r *restoreRun) print(now time.Time) error {
 }
 
 func (r *restoreRun) warnings() []string {
-	warnings := r.backup.Warnings()
+	warnings := append(r.backup.Warnings(), holdWarnings(r.cfg, &r.result.Contents)...)
 	if r.source.Etcd != nil {
 		warnings = append(warnings, r.etcdSnapshotWarnings()...)
 	}

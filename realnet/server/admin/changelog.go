@@ -28,6 +28,9 @@ func LogChanges(log *slog.Logger, was, is *replica.Status) {
 		log.Error("this node has stopped and keeps its history", "node", is.Name, "cluster_incarnation", is.Cluster.String(),
 			"commit", a.Branch.Commit, "accepted", is.Last, "last_update", historyOf(a).UpdatedAt, "conflicts_with", is.ConflictingPeers)
 	}
+	if hold := advice.Hold(is.Protocol.HeldVersion, is.Protocol.Version); hold != advice.Hold(was.Protocol.HeldVersion, was.Protocol.Version) {
+		log.Warn(hold, "node", is.Name)
+	}
 	logIncidents(log, was, is)
 	logRepair(log, is.Name, "log", &was.Repair.Log, &is.Repair.Log)
 	logRepair(log, is.Name, "store", &was.Repair.Store, &is.Repair.Store)

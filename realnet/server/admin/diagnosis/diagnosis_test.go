@@ -36,6 +36,11 @@ func period(i int, ms int64) event {
 	return health(i, func(h *clusterinfo.Health) { h.LeasePeriodMS = ms })
 }
 
+// holds makes a node hold protocol version 8 in a cluster with the given version.
+func holds(i int, cluster byte) event {
+	return health(i, func(h *clusterinfo.Health) { h.HeldVersion, h.Version = 8, cluster })
+}
+
 func health(i int, edit func(h *clusterinfo.Health)) event {
 	return func(c *Cluster) { edit(c.Nodes[i].Health()) }
 }
@@ -128,6 +133,8 @@ func TestDiagnosis(t *testing.T) {
 		{3, []event{down(2), warn(0, ending), warn(1, refusal)}, "b reports: " + refusal, spareNone},
 		{3, []event{func(c *Cluster) { c.Local.Changing, c.Local.Members[2].Leaving = true, true }}, "A membership change is in progress: c is leaving. Next: wait", spareOne},
 		{3, []event{health(2, func(h *clusterinfo.Health) { h.Build = "v2" })}, "The nodes run different versions: v1 on a and b; v2 on c. Next:", spareOne},
+		{3, []event{holds(0, 8), holds(2, 8)}, "a and c report: the protocol version is held at 8", spareOne},
+		{3, []event{holds(1, 9)}, "b reports: the hold at protocol version 8 has no effect", spareOne},
 		{3, []event{period(0, 750), period(1, 10000), period(2, 750)}, "The nodes use different lease periods: 750ms on a and c; 10s on b. Next:", "clients wait about 1 s"},
 		{3, []event{period(0, 10000), period(1, 10000)}, "The cluster is healthy", spareOne},
 		{3, []event{func(c *Cluster) { c.Nodes[1].Witness, c.Nodes[2].Witness = true, true }}, "The cluster is healthy", "If a fails, updates and consistent reads stop: the other"},

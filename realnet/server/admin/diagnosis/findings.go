@@ -56,7 +56,7 @@ var checks = []check{
 	eachHealth(diskNearlyFull), reported(Warning, backupProblem), eachHealth(backupTrouble), partialBackup,
 	eachHealth(tooLarge), reported(Warning, otherProblems), reported(Warning, waiting),
 	unfinishedLoads, membershipChange, reservations, eachHealth(behind), waivedDatacentres,
-	mixedVersions, mixedLeasePeriods, reported(Notice, differences),
+	mixedVersions, mixedLeasePeriods, reported(Notice, differences), reported(Notice, hold),
 }
 
 // Findings returns the cluster's problems, most severe first. If there are none, it returns a

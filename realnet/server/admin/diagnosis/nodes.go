@@ -248,6 +248,10 @@ func otherProblems(m *clusterinfo.Membership) []string {
 
 func differences(m *clusterinfo.Membership) []string { return m.Health.Differences }
 
+func hold(m *clusterinfo.Membership) []string {
+	return []string{advice.Hold(m.Health.HeldVersion, m.Health.Version)}
+}
+
 // reported returns a check that quotes messages of the nodes. Identical messages from several nodes
 // are merged into one finding.
 func reported(severity Severity, messages func(*clusterinfo.Membership) []string) check {
