@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -68,6 +69,49 @@ func TestUpgradeLosesNothingAndKeepsBackupsRestorable(t *testing.T) {
 			require.Empty(t, inFiles.differences(restored.read()))
 		})
 	}
+}
+
+// TestPreviousReleaseRunsWhatAHeldClusterHasCreated checks the backups of a new cluster whose protocol version is
+// held, and the clusters that are restored and recovered from it.
+func TestPreviousReleaseRunsWhatAHeldClusterHasCreated(t *testing.T) {
+	current, previous := harness.Binary(t), harness.BinaryAt(t, harness.PreviousRelease)
+	hold := localcluster.Setting{Key: "max_protocol_version", Value: fmt.Sprint(harness.PreviousVersion)}
+	c := startCluster(t, harness.Dir(t), localcluster.Options{Settings: []localcluster.Setting{hold}})
+	w := c.startWorkload()
+	c.requireProgress(w)
+	w.finish()
+	live := c.read()
+	c.waitArchived(c.Applied(c.Master()))
+	goBack := func(c *cluster) {
+		for _, node := range c.Names() {
+			c.Use(node, previous)
+		}
+		c.join()
+		c.requireState(live)
+	}
+
+	for name, binary := range map[string]string{"the working tree": current, "the previous release": previous} {
+		t.Run("restore with "+name, func(t *testing.T) {
+			restored := c.beside(t)
+			restored.Binary = binary
+			restored.MustRun("restore", "--node", founder)
+			goBack(restored)
+		})
+	}
+	t.Run("restore without the option", func(t *testing.T) {
+		restored := c.beside(t)
+		require.NoError(t, restored.Edit(func(text string) string { return strings.Replace(text, hold.Key, "#", 1) }))
+		require.Contains(t, restored.MustRun("restore", "--node", founder), "which ends any hold")
+	})
+
+	c.StopNodes(c.Names()...)
+	require.Contains(t, c.MustRun("cluster", "recover", founder, "--yes"), "the protocol version is held")
+	c.join()
+	c.put()
+	live = c.read()
+	c.StopNodes(c.Names()...)
+	goBack(c)
+	c.waitArchived(c.Applied(c.Master()))
 }
 
 // TestFilesAndBackupsOfThirdReleaseAreReadable stops all nodes before it exchanges the binary, because

@@ -102,7 +102,7 @@ func (n *Node) Config() replica.Config {
 	random.State += uint64(n.Life) * choice.Golden * 1_000_003
 	cfg := replica.Config{
 		Core: core.Config{ClusterID: oracle.ClusterID, Self: n.Seat, LeasePeriod: n.Period(),
-			Seed: random.Next(), MaxVersion: n.MaxVersion},
+			Seed: random.Next(), MaxVersion: n.MaxVersion, HeldVersion: n.heldVersion},
 		Dir:   LogDir,
 		Rand:  random.Fill,
 		Trace: n.traced,

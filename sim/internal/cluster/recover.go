@@ -233,7 +233,7 @@ func filesOn(d disk.Disk) replica.Files {
 
 func (n *Node) recoveryOptions(sources []Image) recovery.Options {
 	opts := recovery.Options{ClusterID: oracle.ClusterID, Store: StoreOptions(&n.W.Opts, nil, tree.NewCache(0)),
-		Survivor: n.NewMemberChange(core.MemberOpAdd, nil).Node}
+		Survivor: n.NewMemberChange(core.MemberOpAdd, nil).Node, HeldVersion: n.heldVersion}
 	for _, source := range sources {
 		opts.Sources = append(opts.Sources, recovery.Source{Label: source.node.Name(), Files: filesOn(source.disk)})
 	}

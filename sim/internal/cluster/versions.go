@@ -23,6 +23,7 @@ import (
 func (n *Node) drawVersion() {
 	w := n.W
 	n.MaxVersion = core.Version
+	n.heldVersion = 0
 	n.ClusterVersion = 0
 	if config.FaultOldVersion.Idle() || n.upgraded || w.Healed {
 		return
@@ -31,7 +32,11 @@ func (n *Node) drawVersion() {
 	if w.Choose(choice.Identity{A: n.Id(), N: n.Life}, choice.DecideOldVersion, odds) == 0 {
 		return
 	}
-	n.MaxVersion = core.Version - 1
+	if w.Opts.Hold {
+		n.heldVersion = core.Version - 1
+	} else {
+		n.MaxVersion = core.Version - 1
+	}
 	w.Counts[config.FaultOldVersion]++
 }
 
@@ -77,6 +82,7 @@ func (n *Node) observeVersion(version byte, since core.Instance) {
 // binaryState is the part of Node that describes the binary that its processes run.
 type binaryState struct {
 	upgraded      bool                       // the node was upgraded and is never downgraded again
+	heldVersion   byte                       // see core.Config.HeldVersion
 	LacksFunction string                     // function to omit at the next start, or empty
 	Missed        *core.MissingFunctionError // missing-function error with which a process last exited
 }
