@@ -30,3 +30,22 @@ func TestDisasters_FocusedRunsReachEveryOutcome(t *testing.T) {
 	}
 	require.Empty(t, missing)
 }
+
+// The cluster is bootstrapped and recovered at the previous protocol version, and rises once no process holds it.
+func TestDisasters_AClusterRecoversWhileItsVersionIsHeld(t *testing.T) {
+	t.Parallel()
+	const firstRun = 150000000000001
+	require.Equal(t, "bare disasters", config.PresetOf(firstRun))
+	var marks cluster.MarkCounts
+	for seed := range seeds(4, 15) {
+		run := config.SameFocus(firstRun, seed)
+		opts := config.Swarm(run)
+		opts.OldVersion = 900_000
+		opts.HoldVersion = true
+		r := RunWith(run, opts)
+		require.Nil(t, r.Failure, "seed %d", run)
+		marks.AddSeed(r.Marks)
+	}
+	require.NotZero(t, marks[cluster.MarkRecovered])
+	require.NotZero(t, marks[cluster.MarkVersion])
+}

@@ -102,7 +102,7 @@ func (n *node) checkFresh(r *cluster.Request, at core.Instance) {
 func (n *node) checkAcknowledged(r *cluster.Request) {
 	n.checkResponse(r.Instance)
 	n.Truth.Log.NoteAcknowledged(r.Instance)
-	if !n.Truth.MayServeAlone && n.Truth.Log.Genesis.Start > 0 {
+	if g := n.Truth.Log.Genesis; !n.Truth.MayServeAlone && g.Start > 0 && g.Version >= core.FormingSince {
 		n.W.Report(n.Truth.Log.CheckIntendedMajority(n.Seat, r.Instance))
 	}
 	if !r.AnyNode {

@@ -32,7 +32,7 @@ func (n *Node) drawVersion() {
 	if w.Choose(choice.Identity{A: n.Id(), N: n.Life}, choice.DecideOldVersion, odds) == 0 {
 		return
 	}
-	if w.Opts.Hold {
+	if w.Opts.HoldVersion {
 		n.heldVersion = core.Version - 1
 	} else {
 		n.MaxVersion = core.Version - 1

@@ -97,9 +97,9 @@ type Options struct {
 	// OldVersion is the probability that a node starts with the previous binary, which lacks the
 	// newest protocol version.
 	OldVersion int
-	// Hold makes the processes that OldVersion selects run the current binary and hold the previous
+	// HoldVersion makes the processes that OldVersion selects run the current binary and hold the previous
 	// protocol version. No seed sets it.
-	Hold bool
+	HoldVersion bool
 
 	// ClockError is the maximum error of a clock's rate, in parts per million. A lease is safe up
 	// to 19,600, because its margin is twice the drift bound of 2%.
@@ -488,7 +488,7 @@ var Fields = append([]field{
 	ppmField("cut-write", func(o *Options) *int { return &o.PartialWrite }),
 	ppmField("misread", func(o *Options) *int { return &o.Misread }),
 	ppmField("older", func(o *Options) *int { return &o.OldVersion }),
-	boolField("hold", func(o *Options) *bool { return &o.Hold }),
+	boolField("hold-version", func(o *Options) *bool { return &o.HoldVersion }),
 	intField("rate", 0, MaxClockError, func(o *Options) *int { return &o.ClockError }),
 	boolField("wall-clocks", func(o *Options) *bool { return &o.WallClocks }),
 	boolField("drift", func(o *Options) *bool { return &o.Drift }),
