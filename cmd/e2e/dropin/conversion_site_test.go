@@ -249,12 +249,12 @@ func (s *site) requireConverted(before []map[string]string) {
 	for i, kept := range s.digests("member.etcd") {
 		original := map[string]string{}
 		for path, digest := range before[i] {
-			if rest, found := strings.CutPrefix(path, "/member"); found {
+			if rest, found := strings.CutPrefix(path, "/member"); found && !strings.HasPrefix(rest, ".") {
 				original[rest] = digest
 			}
 		}
 		require.Equal(s.t, original, kept)
-		require.FileExists(s.t, filepath.Join(s.members[i].dir, "member"))
+		s.members[i].requirePlaceholder()
 	}
 	var want []string
 	for _, m := range s.members {

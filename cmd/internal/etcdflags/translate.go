@@ -32,11 +32,13 @@ var logLevels = map[string]slog.Level{
 
 func (s *settings) dataDir() string { return cmp.Or(s.get("data-dir"), s.get("name")+".etcd") }
 
-func (s *settings) tlogDir() string { return cmp.Or(s.walDir(), s.dataDir()) }
+func (s *settings) home() string { return filepath.Join(s.dataDir(), string(s.layout)) }
+
+func (s *settings) tlogDir() string { return cmp.Or(s.walDir(), s.home()) }
 
 // walDir returns the value of --wal-dir, or "" if it names etcd's default, which a conversion renames.
 func (s *settings) walDir() string {
-	if filepath.Clean(s.get("wal-dir")) == filepath.Join(s.dataDir(), recovery.EtcdDir, "wal") {
+	if filepath.Clean(s.get("wal-dir")) == filepath.Join(s.dataDir(), recovery.EtcdLogDir) {
 		return ""
 	}
 	return s.get("wal-dir")
@@ -78,6 +80,7 @@ func (s *settings) translate(m machine) (*config.Config, error) {
 	for _, w := range warnings {
 		s.warn("%v", w)
 	}
+	s.chooseDirectories(cfg)
 	return cfg, err
 }
 
@@ -86,7 +89,23 @@ func (s *settings) setsOption(name string) bool {
 	return s.isSet(name) || name == "auth-token-ttl" && strings.Contains(s.get("auth-token"), "ttl=")
 }
 
-// localNode returns the local node without its addresses and certificates.
+// chooseDirectories sets the layout and the directories of the local node. They depend on s.directory, and on the
+// settings in cfg, which must be complete.
+func (s *settings) chooseDirectories(cfg *config.Config) {
+	held := cfg.MaxProtocolVersion != 0 && cfg.MaxProtocolVersion < core.Version
+	s.layout = s.directory.Layout(held)
+	if held && s.layout == recovery.Nested {
+		s.warn("the protocol version is held, but release 0.4.0 cannot use the existing files in %s", s.home())
+	}
+	n := &cfg.Nodes[0]
+	n.Home = s.home()
+	n.HeadDir = s.home()
+	n.TLogDir = s.tlogDir()
+	n.TLXDir = s.tlogDir()
+}
+
+// localNode returns the local node without its addresses and certificates. Its directories are provisional until
+// chooseDirectories has run, and serve to check other settings against the whole data directory.
 func (s *settings) localNode() config.Node {
 	n := config.Node{
 		Name: s.get("name"),

@@ -16,6 +16,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/tlog"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/server"
 )
 
 // inspectLog opens the transaction log in args or of o.node read-only, and prints the report that o selects.
@@ -51,7 +52,7 @@ func logDirs(a *term.App, args []string, node string) (dir, archive string, err 
 	if err != nil {
 		return "", "", err
 	}
-	return n.TLogDir, n.TLXDir, nil
+	return n.TLogDir, n.TLXDir, server.RefuseEtcdDir(n.TLogDir)
 }
 
 func dumpLog(a *term.App, d *offline.Disk) error {
