@@ -85,6 +85,7 @@ func (c *conversion) run(ctx context.Context) error {
 	}
 	offer.Name = rc.Name
 	offer.Address = rc.Nodes[0].LogAddress()
+	offer.HeldVersion = rc.MaxProtocolVersion
 	offer.Disabled = c.disabled
 	state, err := recovery.BeginConversion(c.home, s.layout, offer, recovery.RestoreOptions{
 		Backup: recovery.FromKeySpace(db), Files: files, ClusterID: c.cfg.ClusterID,
