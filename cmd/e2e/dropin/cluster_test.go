@@ -310,21 +310,13 @@ func restoreAndWait(all []*member, snapshot string) {
 	first := all[0]
 	t := first.t
 	dir := harness.Dir(t)
-	guide, err := os.ReadFile(harness.FromRoot(t, "docs/guides/etcd-binary.md"))
-	require.NoError(t, err)
-	file := string(regexp.MustCompile("(?s)```ini\n(.*?)```").FindSubmatch(guide)[1])
-	file = strings.Replace(file, "etcd-cluster", "token", 1)
-	for i, m := range all {
+	for _, m := range all {
 		m.process.Kill()
 		m.dir = filepath.Join(dir, m.name)
-		require.NoError(t, os.MkdirAll(m.memberDir(), 0o700))
 		m.set("DATA_DIR="+m.dir, "INITIAL_CLUSTER_STATE=existing")
-		file = harness.EditSection(file, m.name, strings.NewReplacer("/var/lib/etcd", m.dir, fmt.Sprint("10.0.0.", i+1), "127.0.0.1",
-			"2379", strings.Split(m.clients, ":")[2], "2380", strings.Split(m.peers, ":")[2]).Replace)
 	}
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "cluster.ini"), []byte(file), 0o644))
-	_, err = harness.Output(dir, harness.Binary(t), "restore", snapshot, "--config", "cluster.ini", "--node", first.name)
-	require.NoError(t, err)
+	out, err := runWith(t, first.env, "restore", snapshot)
+	require.NoError(t, err, out)
 	first.requirePlaceholder()
 
 	first.launch()

@@ -13,6 +13,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/cmd/e2e/internal/etcdcluster"
 	"github.com/openvstorage/arakoon-go/cmd/e2e/internal/harness"
+	"github.com/openvstorage/arakoon-go/core"
 )
 
 // memberDir returns the path of a file in the directory "member", or of that directory.
@@ -180,5 +181,17 @@ func TestADirectoryOfThePreviousReleaseKeepsItsLayout(t *testing.T) {
 			require.FileExists(t, m.memberDir())
 			require.NoError(t, os.Remove(m.memberDir())) // release 0.3.0 had no such file
 		}
+	}
+}
+
+func TestAHeldProtocolVersionGivesAConversionAndAnEmptyDirectoryThePreviousLayout(t *testing.T) {
+	converted := stoppedSite(t, etcdcluster.Current, 1).members[0]
+	empty := newMembers(t, 1, "http", "http")[0]
+	converted.binary = empty.binary
+	for _, m := range []*member{converted, empty} {
+		m.env = append(m.env, fmt.Sprint("ARAKOON_OPTION_MAX_PROTOCOL_VERSION=", core.Version-1))
+		start(m)
+		require.FileExists(t, m.memberDir())
+		require.FileExists(t, filepath.Join(m.dir, m.name+".db"))
 	}
 }

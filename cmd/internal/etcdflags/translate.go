@@ -73,8 +73,20 @@ func (s *settings) translate(m machine) (*config.Config, error) {
 	s.translateTLS(cfg, m.hostname)
 	s.translateClientURLs(cfg, m.hostname)
 	s.translateMembers(cfg, m)
+	if s.err != nil {
+		return cfg, s.err
+	}
+	warnings, err := cfg.ApplyVariables(s.environ, s.setsOption)
+	for _, w := range warnings {
+		s.warn("%v", w)
+	}
 	s.chooseDirectories(cfg)
-	return cfg, s.err
+	return cfg, err
+}
+
+// setsOption is like isSet, but takes into account that --auth-token can replace --auth-token-ttl.
+func (s *settings) setsOption(name string) bool {
+	return s.isSet(name) || name == "auth-token-ttl" && strings.Contains(s.get("auth-token"), "ttl=")
 }
 
 // chooseDirectories sets the layout and the directories of the local node. They depend on s.directory, and on the
