@@ -14,7 +14,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
@@ -28,11 +27,9 @@ func translated(t *testing.T, line string, environ ...string) (cfg *config.Confi
 }
 
 func TestAHeldProtocolVersionSelectsTheLayoutOfThePreviousRelease(t *testing.T) {
-	for version, home := range map[uint8]string{0: "d/member", core.Version: "d/member", core.Version - 1: "d"} {
-		s, err := parse([]string{"--data-dir=d", "--wal-dir=d/member/wal"}, nil)
+	for version, home := range map[string]string{"": "d/member", "9": "d/member", "8": "d"} {
+		cfg, _, err := translated(t, "--data-dir=d --wal-dir=d/member/wal", "ARAKOON_OPTION_MAX_PROTOCOL_VERSION="+version)
 		require.NoError(t, err)
-		cfg := &config.Config{Settings: config.Settings{MaxProtocolVersion: version}, Nodes: make([]config.Node, 1)}
-		s.chooseDirectories(cfg)
 		assert.Equal(t, home, cfg.Nodes[0].Home)
 		assert.Equal(t, home, cfg.Nodes[0].TLogDir)
 	}
