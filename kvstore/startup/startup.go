@@ -5,7 +5,7 @@
 //	holds etcd's data            refuse                      Convert
 //	holds a node in "member"     refuse                      as below, for the files in "member"
 //	holds a log                  Resume                      Resume, unless the node has never joined a cluster
-//	only --wal-dir holds a log                               set the log aside, and continue as if empty
+//	only --wal-dir holds a log                               set the log aside and Join, but never Bootstrap
 //	empty, remains of etcd                                   refuse
 //	empty, a cluster responds                                Join if it has a place for the node, or else refuse
 //	empty, may bootstrap         Bootstrap                   Bootstrap
@@ -150,6 +150,7 @@ func Decide(c Config, d Directory, peers []recovery.Peer) (Decision, error) {
 
 func decideLikeEtcd(c Config, d Directory, peers []recovery.Peer, decision Decision) (Decision, error) {
 	staleLog := d.Emptied() && d.HasFiles // also if a crash has interrupted an earlier attempt to set it aside
+	hadCluster := staleLog && d.ClusterID != ""
 	if staleLog {
 		d.ClusterID = ""
 		d.OnlyMember = false
@@ -181,6 +182,12 @@ func decideLikeEtcd(c Config, d Directory, peers []recovery.Peer, decision Decis
 		}
 		decision.ClusterID = c.ClusterID
 		decision, err := decideForEmptyNode(c, peers, decision)
+		// A data directory that is not mounted looks the same. etcd would rebuild its data from the log, so an empty
+		// cluster must not take the place of that data.
+		if hadCluster && err == nil && decision.Action == Bootstrap {
+			return decision, fmt.Errorf("%s holds the log of a node, but %s has no data, and no running cluster can supply it. "+
+				"Next: check that its disk is mounted. To start this member empty, move the log away", d.LogPath, d.Path)
+		}
 		decision.SetAside = staleLog || d.Blank && (decision.ClusterID != d.ClusterID || decision.Name != d.Name)
 		return decision, err
 	}

@@ -64,12 +64,17 @@ func TestDecide_FollowsTheDirectory(t *testing.T) {
 	}
 }
 
-func TestDecide_SetsTheSeparateLogOfAnEmptiedNodeAside(t *testing.T) {
+func TestDecide_SetsTheSeparateLogOfAnEmptiedNodeAsideOnlyToJoin(t *testing.T) {
 	c := Config{Name: "c", ClusterID: "ours", EtcdFlags: true, Alone: true}
-	for _, d := range []Directory{{ClusterID: "x", Name: "old", OnlyMember: true, HasFiles: true}, {HasFiles: true}} {
+	emptied := Directory{ClusterID: "x", Name: "old", OnlyMember: true, HasFiles: true}
+	_, err := Decide(c, emptied, nil)
+	require.ErrorContains(t, err, "check that its disk is mounted")
+
+	c.Existing = true
+	for _, d := range []Directory{emptied, {HasFiles: true}} {
 		decision, err := Decide(c, d, nil)
 		require.NoError(t, err)
-		require.Equal(t, Decision{Action: Bootstrap, Name: "c", ClusterID: "ours", SetAside: true}, decision)
+		require.Equal(t, Decision{Action: Join, Name: "c", ClusterID: "ours", ExplicitBootstrap: true, SetAside: true}, decision)
 	}
 }
 

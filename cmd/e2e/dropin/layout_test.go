@@ -79,6 +79,10 @@ func TestRemovingMemberEmptiesAConvertedNode(t *testing.T) {
 			s.kill()
 
 			require.NoError(t, os.RemoveAll(m.memberDir()))
+			if separateWAL {
+				m.requireRefusal("check that its disk is mounted")
+				require.NoError(t, os.RemoveAll(m.dir+" log"))
+			}
 			start(m)
 			require.Empty(t, m.etcdctl("get", "--prefix", "key"))
 			m.etcdctl("put", "key", "new")
