@@ -103,6 +103,9 @@ func (l *loader) checkVariable(e Entry, given func(flag string) bool) {
 		l.fail(e.Line, ExitConfig, "the option does not apply to a node with etcd's flags", "unset the variable")
 	case flag != "" && given(flag):
 		l.fail(e.Line, ExitConfig, "the variable conflicts with --"+flag+", which sets the same option", "remove one of them")
+	case o.Type == TypeDuration && e.Value != "0" && strings.Trim(e.Value, "0123456789") == "":
+		// A file reads this as seconds, but etcd's retention flag as hours. A retention of 7 would empty the archive.
+		l.fail(e.Line, ExitConfig, "the duration "+e.Value+" has no unit", "write a duration such as 30s, 5m or 168h")
 	}
 }
 

@@ -44,6 +44,7 @@ func TestAVariableThatCannotTakeEffectIsRefusedByName(t *testing.T) {
 	for setting, want := range map[string]string{
 		"BACKUP_DESTINATON=/b":       "did you mean ARAKOON_OPTION_BACKUP_DESTINATION?",
 		"FSYNC=false":                "has no effect",
+		"BACKUP_RETENTION=7":         "has no unit",
 		"WITNESS=true":               "does not apply",
 		"ENABLE_ETCD=false":          "does not apply",
 		"HOME=/other":                "use --data-dir",
