@@ -128,7 +128,7 @@ func siblingClaim(env *Envelope, other *Genesis) claim {
 func (n *Node) keptLessThan(sibling *Genesis) bool {
 	own := n.identity.genesis
 	isSurvivor := n.Forming() && n.members.founder().Name == n.NameOf(n.cfg.Self)
-	return isSurvivor && sibling.keptAllOf(own) && !own.keptAllOf(sibling)
+	return isSurvivor && sibling.keptAllOf(own) && sibling.parent().Through > own.parent().Through
 }
 
 // meetSibling compares this node's cluster with a sibling. Unless one has kept less, two siblings that have not served

@@ -203,7 +203,7 @@ func TestOnlyOneOfTwoRecoveriesServes(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
 	c.waitEqual()
-	c.StopNodes(c.Names()...)
+	c.KillNodes(c.Names()...) // a graceful stop would elect a new master, and the recovery that has kept less would yield
 	recovered := []string{node0, node1}
 	for _, node := range recovered {
 		c.MustRun("cluster", "recover", node, "--yes")
