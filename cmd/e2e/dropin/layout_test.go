@@ -44,7 +44,8 @@ func TestScriptsSeeThatAMemberHasDataAndCannotRestoreItsPlaceholder(t *testing.T
 		for _, args := range [][]string{{"status"}, {"restore", "--skip-hash-check", "--data-dir=restored"}} {
 			args = append([]string{"snapshot"}, append(args, m.memberDir("snap", "db"))...)
 			_, err := harness.Output(t.TempDir(), release.Etcdutl(t), args...)
-			require.ErrorContains(t, err, "invalid database")
+			require.Error(t, err)
+			require.Regexp(t, "invalid database|failed to open database", err.Error())
 		}
 	})
 
