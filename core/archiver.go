@@ -3,6 +3,8 @@ package core
 import (
 	"errors"
 	"time"
+
+	"github.com/openvstorage/arakoon-go/core/remedy"
 )
 
 // Archiver takes continuous backups of the cluster. A replica.Replica drives it, and package
@@ -136,9 +138,11 @@ var ArchiveStates = []ArchiveState{ArchiveOff, ArchiveStandby, ArchiveStarting, 
 // Archiver.
 type ArchiveStatus struct {
 	State ArchiveState
-	// Problem describes what is wrong and gives the next step. It is empty if nothing is wrong. In
+	// Problem describes what is wrong. It is empty if nothing is wrong. In
 	// state ArchiveRunning, it refers to a full backup, a verification or the retention.
 	Problem string
+	// Next is the step that resolves Problem.
+	Next remedy.Step
 	// WrongMarker is true if this node has found the marker missing or different.
 	WrongMarker bool
 	// Active is true on the master. The fields from here to Counters are set only if it is true.

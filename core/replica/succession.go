@@ -164,20 +164,13 @@ func fencedIncidentText(successor core.Incarnation, reason string) string {
 }
 
 // unmergedText explains the state of a node that holds more than the recovered cluster.
-//
-//archcheck:allow advice because only this file has the facts of the comparison
 func (s *succession) unmergedText() string {
 	how := fmt.Sprintf("recovered as %v at instance %d", s.successor, s.ancestor.Through)
 	if s.ancestor.Through == 0 {
 		how = fmt.Sprintf("replaced by %v, which was restored from another history", s.successor)
 	}
 	return fmt.Sprintf("this node is fenced, because its cluster was %s: it serves nothing and keeps its files, "+
-		"because %s. "+
-		"Next: if the recovered cluster has not served yet, run arakoon status, which may name a step that keeps them. "+
-		"Otherwise stop it and move its directories to a safe place, since they may be the only copy of those updates "+
-		"(to read them, run arakoon cluster recover --clone on a copy, with a configuration file that gives "+
-		"every node a new address). "+
-		"It joins the recovered cluster when it is started with empty directories", how, s.exceeded[s.successor])
+		"because %s", how, s.exceeded[s.successor])
 }
 
 //archcheck:allow advice because the text is stored in the incident file

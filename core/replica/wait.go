@@ -45,7 +45,7 @@ const (
 	WaitYielded           WaitReason = "obsolete, another history continues"
 	WaitObsoleteComparing WaitReason = "obsolete, comparing logs" // Successor
 	WaitObsoleteUnreached WaitReason = "obsolete, recovered cluster not reached"
-	WaitObsoleteUnmerged  WaitReason = "obsolete, holds further updates" // Detail is the whole explanation
+	WaitObsoleteUnmerged  WaitReason = "obsolete, holds further updates" // Detail describes the updates
 	WaitRemoved           WaitReason = "removed"
 	WaitMisplaced         WaitReason = "not at the address of a member"
 	WaitStoppedByCall     WaitReason = "stopped by the call of another cluster"

@@ -7,6 +7,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
+	"github.com/openvstorage/arakoon-go/core/remedy"
 )
 
 // segmentChain holds the segments that make up a log, oldest first. The ID file refers to the
@@ -136,8 +137,10 @@ func (c *segmentChain) checkIdentity(h *parsedHeader, path string, number uint64
 		return nil
 	}
 	//archcheck:allow advice because many callers wrap the errors of opening files
-	return foreignf("%s is segment %d of node %q of cluster %q, incarnation %v, but segment %d of node %q of cluster %q, incarnation %v was expected. Next: mount the correct disks, or put back the original file (never an older copy)",
-		path, h.number, h.node, h.cluster, h.incarnation, number, c.id.node, c.id.cluster, c.id.incarnation)
+	return remedy.Wrap(foreignf("%s is segment %d of node %q of cluster %q, incarnation %v, but segment %d of "+
+		"node %q of cluster %q, incarnation %v was expected",
+		path, h.number, h.node, h.cluster, h.incarnation, number, c.id.node, c.id.cluster, c.id.incarnation),
+		remedy.Do("mount the correct disks, or put back the original file (never an older copy)"))
 }
 
 // visit passes each segment to r and adds it to the index x. The newest segment is always read, but

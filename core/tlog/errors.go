@@ -6,6 +6,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
+	"github.com/openvstorage/arakoon-go/core/remedy"
 )
 
 // These are the errors returned by this package, to be tested with errors.Is. When Open rejects a
@@ -92,8 +93,9 @@ func assertf(format string, args ...any) {
 // corruption, which can look like a newer version.
 func newerFile(path string, err error) error {
 	//archcheck:allow advice because many callers wrap the errors of opening files
-	return wrap(ErrNewer, "T102", "%s: %v. Next: run the newer version. If no newer version has used this directory, the file is corrupt: "+
-		`keep it, and see "A node does not start" in docs/operations/recovery.md`, []any{path, err})
+	return remedy.Wrap(wrap(ErrNewer, "T102", "%s: %v", []any{path, err}),
+		remedy.Do("run the newer version. If no newer version has used this directory, the file is corrupt: "+
+			`keep it, and see "A node does not start" in docs/operations/recovery.md`))
 }
 
 var errOldCluster = fmt.Errorf("tlog: the log is too old (T106): %w", core.ErrOldCluster)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"os"
 	"regexp"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/remedy"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/core/tlog"
 )
@@ -22,7 +24,20 @@ var update = flag.Bool("update", false, "rewrite testdata/texts.txt")
 // table collects one line for each condition and its text.
 type table struct{ strings.Builder }
 
-func (b *table) add(condition, text any) { fmt.Fprintf(b, "%v => %v\n", condition, text) }
+// add writes the text, and for a message also its commands and any other form for etcd's flags.
+func (b *table) add(condition, text any) {
+	fmt.Fprintf(b, "%v => %v\n", condition, text)
+	m, _ := text.(remedy.Message)
+	if err, ok := text.(error); ok {
+		m = remedy.Split(err)
+	}
+	if commands := m.Next.File.Commands; commands != nil {
+		fmt.Fprintf(b, "\tcommands: %q\n", commands)
+	}
+	if flags := m.Next.Flags; flags.Text != m.Next.File.Text {
+		fmt.Fprintf(b, "\twith etcd's flags: %s\n\tcommands: %q\n", flags.Text, flags.Commands)
+	}
+}
 
 // Operators search logs and documents for these texts, so a change must be deliberate.
 func TestTextsMatchTheTable(t *testing.T) {
@@ -61,7 +76,10 @@ func (b *table) addWaits(t *testing.T) {
 	for _, reason := range constantsOf(t, "../../core/replica/wait.go", "WaitReason") {
 		st.Wait = replica.Wait{Reason: replica.WaitReason(reason), Names: []string{"a", "b"}, Detail: "DETAIL",
 			Bytes: 3 << 20, Count: 1, Successor: core.Incarnation{1}}
-		require.NotEqual(t, reason, Waiting(&st), "the reason has no explanation")
+		require.NotEqual(t, reason, Waiting(&st).Problem, "the reason has no explanation")
+		if st.Wait.Reason != replica.WaitExistingCluster { // only a configuration file has cluster_incarnation
+			require.NotRegexp(t, `bundle|configuration file|--config|\[global\]`, Waiting(&st).For(true))
+		}
 		b.add(reason, Waiting(&st))
 	}
 	b.add("instance undecided, others may hold it", Undecided(&core.Undecided{Instance: 7, MayHold: []string{"a",
@@ -88,9 +106,9 @@ func (b *table) addObstacles(t *testing.T) {
 
 func (b *table) addErrors(t *testing.T) {
 	require.NoError(t, Explain(nil))
-	require.Same(t, replica.ErrDiskFull, Explain(replica.ErrDiskFull))
+	require.Same(t, io.EOF, Explain(io.EOF))
 	for _, err := range []error{
-		replica.ErrRejected, replica.ErrHistoryKept, replica.ErrOldVersion, fmt.Errorf("%w: DETAIL",
+		replica.ErrDiskFull, replica.ErrSizeLimit, replica.ErrRejected, replica.ErrHistoryKept, replica.ErrOldVersion, fmt.Errorf("%w: DETAIL",
 			replica.ErrNotArchived),
 		core.ErrNoDestination, core.ErrArchiverDeposed, core.ErrMembershipTooLarge,
 		&replica.HandOverError{Successor: "n1"}, &replica.HandOverError{Successor: "n1", Master: "n2"},
@@ -156,7 +174,7 @@ func (b *table) addUnreadable() {
 
 func TestNotVoter_ANodeThatIsCatchingUpIsNotAdvisedToLeave(t *testing.T) {
 	st := replica.Status{Name: "a", Role: core.RoleLearner, HighestKnownCommit: 100}
-	require.Contains(t, NotVoter(&st), "wait until it has caught up")
+	require.Contains(t, NotVoter(&st).String(), "wait until it has caught up")
 	st.Commit = 100
-	require.Contains(t, NotVoter(&st), "arakoon member add a")
+	require.Contains(t, NotVoter(&st).String(), "arakoon member add a")
 }

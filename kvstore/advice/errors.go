@@ -2,34 +2,26 @@ package advice
 
 import (
 	"errors"
-	"fmt"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/remedy"
 	"github.com/openvstorage/arakoon-go/core/replica"
 )
 
-// Compact is the next step for an operator whose disk is filled by history that is not compacted
-// automatically.
-const Compact = "run etcdctl compact with the revision that etcdctl endpoint status -w json shows"
-
-// ReduceData is the next step when the data exceeds its size limit.
-const ReduceData = "find the largest prefixes with arakoon top and delete keys, or raise max_data_bytes"
-
-// nextSteps holds the text that Explain appends to each error.
+// nextSteps holds the step that Explain adds to each error.
 var nextSteps = []struct {
 	err  error
-	text string
+	next remedy.Step
 }{
-	{replica.ErrRejected, ". Next: check that all nodes have the same size limits"},
-	{replica.ErrHistoryKept, ". Next: " + Compact},
-	{replica.ErrSizeLimit, ". Next: " + ReduceData},
-	{replica.ErrOldVersion, ": upgrade all nodes, and remove " + holdOption + " where it is set (arakoon status shows both)"},
-	{replica.ErrNotArchived, ". Next: run arakoon status to see why archiving is behind, and collapse again when it " +
-		"has caught up"},
-	{core.ErrNoDestination, ". Next: set backup_destination in the configuration file of every node, and restart the " +
-		"nodes one by one"},
-	{core.ErrArchiverDeposed, ". Next: repeat the request"},
-	{core.ErrMembershipTooLarge, removeMember},
+	{replica.ErrRejected, remedy.Do("check that all nodes have the same size limits")},
+	{replica.ErrHistoryKept, Compact},
+	{replica.ErrDiskFull, remedy.Do("delete keys or free up disk space. For details, run %s", Status)},
+	{replica.ErrSizeLimit, ReduceData},
+	{replica.ErrOldVersion, remedy.Do("upgrade all nodes, and remove %s where it is set (%s shows both)", holdOption, Status)},
+	{replica.ErrNotArchived, remedy.Do("run %s to see why archiving is behind, and collapse again when it has caught up", Status)},
+	{core.ErrNoDestination, SetDestination},
+	{core.ErrArchiverDeposed, remedy.Do("repeat the request")},
+	{core.ErrMembershipTooLarge, remedy.Do("remove a member with %s", remedy.Command("arakoon member remove NODE"))},
 }
 
 // Explain adds the next step to the error of a replica.Response. The result matches the same targets
@@ -49,13 +41,13 @@ func Explain(err error) error {
 	}
 	if e, ok := errors.AsType[*replica.HandOverError](err); ok {
 		if e.Master == "" {
-			return fmt.Errorf("%w. Next: arakoon status", err)
+			return remedy.Wrap(err, Status)
 		}
-		return fmt.Errorf("%w. Next: check the log and the lease period of %s", err, e.Successor)
+		return remedy.Wrap(err, remedy.Do("check the log and the lease period of %s", e.Successor))
 	}
-	for _, next := range nextSteps {
-		if errors.Is(err, next.err) {
-			return fmt.Errorf("%w%s", err, next.text)
+	for _, known := range nextSteps {
+		if errors.Is(err, known.err) {
+			return remedy.Wrap(err, known.next)
 		}
 	}
 	return err

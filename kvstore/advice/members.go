@@ -6,10 +6,9 @@ import (
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/remedy"
 	"github.com/openvstorage/arakoon-go/core/replica"
 )
-
-const removeMember = ": remove a member with arakoon member remove"
 
 // obstacleTexts holds the text of each kind. Obstacle replaces the words in braces.
 var obstacleTexts = map[core.ObstacleKind]string{
@@ -26,8 +25,8 @@ var obstacleTexts = map[core.ObstacleKind]string{
 	core.ObstacleAlreadyLearner: "{node} is already a learner: run arakoon member promote {node} to make it a voter",
 	core.ObstacleSameAddress: "{node} has the same address as {other}: correct its section in the configuration " +
 		"file, or run arakoon member replace {other} {node}",
-	core.ObstacleTooLarge: fmt.Sprintf("a cluster is limited to %d members and %d bytes of names and addresses",
-		core.MaxMembers, core.MaxRequestedBytes) + removeMember,
+	core.ObstacleTooLarge: fmt.Sprintf("a cluster is limited to %d members and %d bytes of names and addresses: "+
+		"remove a member with arakoon member remove", core.MaxMembers, core.MaxRequestedBytes),
 	core.ObstacleUnknownID:       "no member has this ID: etcdctl member list shows the IDs",
 	core.ObstacleTooManyLearners: "the cluster has too many learners: run arakoon member promote for one of them",
 	core.ObstacleOldVersion:      "a node runs an older release: upgrade all nodes (arakoon status shows their versions)",
@@ -81,39 +80,42 @@ func Obstacle(o core.Obstacle) string {
 	return text
 }
 
-// NotVoter explains why a node is not a voter and how it can become one. It returns "" if the
+// NotVoter explains why a node is not a voter and how it can become one. It returns the zero value if the
 // node is a voter or has not joined a cluster yet.
-func NotVoter(st *replica.Status) string {
+func NotVoter(st *replica.Status) remedy.Message {
 	switch m := &st.Members; {
 	case st.Role == core.RoleBlank || m.Voter(st.Name) != nil:
-		return ""
+		return remedy.Message{}
 	case m.Joining == st.Name || m.Change.Added.Name == st.Name || m.Find(st.Name) != nil && m.Find(st.Name).WantsVote:
-		return "this node has been added and will become a voter once it has caught up"
+		return remedy.Message{Problem: "this node has been added and will become a voter once it has caught up"}
 	case st.Ancestry.AwaitsReturn(*m, st.Name):
-		return "this node was a voter before the cluster was recovered, and will become one again once it has caught up"
+		return remedy.Message{Problem: "this node was a voter before the cluster was recovered, and will become one " +
+			"again once it has caught up"}
 	case m.Find(st.Name) != nil:
-		return "this node is a learner in the cluster. Next: arakoon member promote " + st.Name + ", or set learner " +
-			"= true in its section"
+		return remedy.Message{Problem: "this node is a learner in the cluster",
+			Next: remedy.Either(remedy.Do("%s, or set learner = true in its section", promote(st.Name)), promote(st.Name))}
 	case st.Commit < st.HighestKnownCommit:
-		return "this node has not reached the log entry that makes it a member, if there is one. Next: wait until it " +
-			"has caught up, or check with arakoon status"
+		return remedy.Message{Problem: "this node has not reached the log entry that makes it a member, if there is one",
+			Next: remedy.Do("wait until it has caught up, or check with %s", Status)}
 	default:
-		return "this node is not a member according to its copy of the log. Next: arakoon member add " +
-			st.Name + ", or shut it down if it was removed"
+		return remedy.Message{Problem: "this node is not a member according to its copy of the log",
+			Next: remedy.Do("%s, or shut it down if it was removed", AddMember(st.Name))}
 	}
 }
 
+func promote(node string) remedy.Step { return remedy.Command("arakoon member promote %s", node) }
+
 // LostVote returns the next step for an operator when a voter has lost its vote.
-func LostVote(w replica.VoterStatus) string {
+func LostVote(w replica.VoterStatus) remedy.Step {
 	if w.Vote == core.VoteObsolete {
-		return "see its status: its cluster was recovered, or has conflicting histories"
+		return remedy.Do("see its status: its cluster was recovered, or has conflicting histories")
 	}
 	if w.Vote == core.VoteRetired {
-		return "shut it down. If its replacement disk is lost, run arakoon member promote " + w.Name
+		return remedy.Do("shut it down. If its replacement disk is lost, run %s", promote(w.Name))
 	}
 	if w.Vote == core.VoteDamaged {
-		return "wait while it repairs its log. If an entry cannot be recovered, arakoon status names its instance"
+		return remedy.Do("wait while it repairs its log. If an entry cannot be recovered, %s names its instance", Status)
 	}
-	return "wait for it to catch up: it regains its vote automatically if the other voters form a majority. " +
-		"Otherwise run arakoon status"
+	return remedy.Do("wait for it to catch up: it regains its vote automatically if the other voters form a majority. "+
+		"Otherwise run %s", Status)
 }

@@ -3,10 +3,10 @@ package archive
 import (
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/remedy"
 )
 
 // step is the next action of the appender. A failure and the periodic check both lead back to
@@ -177,8 +177,8 @@ func (a *Archiver) describe(what string, err error) error {
 	if asBlocked(err) != nil {
 		return fmt.Errorf("%s %w", a.opts.Destination, err)
 	}
-	if !strings.Contains(err.Error(), "Next: ") {
-		err = fmt.Errorf("%w. Next: check that the destination is reachable and writable and has free space", err)
+	if !errors.As(err, new(remedy.Error)) {
+		err = remedy.Wrap(err, remedy.Do("check that the destination is reachable and writable and has free space"))
 	}
 	return fmt.Errorf("cannot %s in %s: %w. The attempt is repeated automatically", what, a.opts.Destination, err)
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
+	"github.com/openvstorage/arakoon-go/core/remedy"
 	"github.com/openvstorage/arakoon-go/core/replica"
 )
 
@@ -478,7 +479,7 @@ func TestArchiver_ASlowBackupSurvivesTimeoutsOfTheLog(t *testing.T) {
 func TestArchiver_GeneralAdviceDoesNotFollowSpecificAdvice(t *testing.T) {
 	a := NewArchiver(Options{})
 	require.ErrorContains(t, a.describe("write", errInjected), "free space")
-	require.NotContains(t, a.describe("write", errors.New("unknown CA. Next: trust it")).Error(), "free space")
+	require.NotContains(t, a.describe("write", remedy.Wrap(errors.New("unknown CA"), remedy.Do("trust it"))).Error(), "free space")
 }
 
 func TestArchiver_AStopArchivesTheLastWrites(t *testing.T) {

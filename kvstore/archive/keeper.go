@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/remedy"
 )
 
 const (
@@ -276,8 +277,9 @@ func (a *Archiver) rejectBackup(damage *DamageError) {
 }
 
 func (a *Archiver) damageError(damage error) error {
-	return fmt.Errorf("a verification of %s failed: %w. Another full backup is taken automatically. Next: check the storage, and run arakoon backup verify",
-		a.opts.Destination, damage)
+	return remedy.Wrap(fmt.Errorf("a verification of %s failed: %w. Another full backup is taken automatically",
+		a.opts.Destination, damage),
+		remedy.Do("check the storage, and run %s", remedy.Command("arakoon backup verify")))
 }
 
 // progressInterval is the time between progress reports within one phase.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/remedy"
 )
 
 // growing stands for the end of the current timeline in a summary.
@@ -130,7 +131,9 @@ func (a *Archiver) Status(now core.Time) core.ArchiveStatus {
 		s.State = core.ArchiveStarting
 	}
 	if problem != nil {
-		s.Problem = problem.Error()
+		message := remedy.Split(problem)
+		s.Problem = message.Problem
+		s.Next = message.Next
 	}
 	if s.Active {
 		a.describeArchive(now, &s)

@@ -5,6 +5,7 @@ import (
 	"io"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/remedy"
 )
 
 // uploadPhase is the state of an upload. The phases are passed in the order of their declaration.
@@ -52,7 +53,8 @@ func (a *Archiver) continueUpload() {
 	u := a.keeper.upload
 	switch {
 	case u.err != nil:
-		a.failUpload(fmt.Errorf("cannot take a full backup: %w. The attempt is repeated automatically. Next: run arakoon status to check the master's disk and store", u.err))
+		a.failUpload(remedy.Wrap(fmt.Errorf("cannot take a full backup: %w. The attempt is repeated automatically", u.err),
+			remedy.Do("run %s to check the master's disk and store", remedy.Command("arakoon status"))))
 		a.wake = a.now
 	case u.phase == uploadStamping && a.view.Applied >= u.atLeast:
 		a.openCheckpoint(u)

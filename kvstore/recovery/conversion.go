@@ -9,6 +9,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
+	"github.com/openvstorage/arakoon-go/core/remedy"
 	"github.com/openvstorage/arakoon-go/core/replica"
 )
 
@@ -64,9 +65,10 @@ func BeginConversion(home disk.Disk, layout Layout, offer Offer, restore Restore
 	found, err := stateFiles(restore.Files)
 	if len(found) > 0 {
 		// Either may be outdated, for example after an incomplete way back to etcd.
-		return nil, fmt.Errorf("the directory holds etcd's data in %s, and also %s from Arakoon. Next: to use etcd's data, "+
-			"move everything but its snap and wal to a safe place, also from --wal-dir. To use Arakoon's data, move those two away",
-			EtcdDir, found[0].Path)
+		return nil, remedy.Wrap(fmt.Errorf("the directory holds etcd's data in %s, and also %s from Arakoon",
+			EtcdDir, found[0].Path),
+			remedy.Do("to use etcd's data, move everything but its snap and wal to a safe place, also from "+
+				"--wal-dir. To use Arakoon's data, move those two away"))
 	}
 	// A previous process may have died between the creation of the guard and the rename.
 	if err := errors.Join(err, removeGuard(home)); err != nil {
@@ -121,7 +123,8 @@ func (c *Conversion) Step(peers []Peer, now time.Time, random func([]byte)) (v V
 		return Verdict{Missing: missing, Refused: err != nil && len(peers) > 0}, err
 	}
 	if err := c.disable(now); err != nil {
-		return v, fmt.Errorf("cannot disable etcd's directory: %w. Next: correct the cause, and start the node again", err)
+		return v, remedy.Wrap(fmt.Errorf("cannot disable etcd's directory: %w", err),
+			remedy.Do("correct the cause, and start the node again"))
 	}
 	stillOffered := func(o Offer) bool { return o.Name != c.Offer.Name && !o.Disabled }
 	if v.Founder != c.Offer.Name || slices.ContainsFunc(offers, stillOffered) {

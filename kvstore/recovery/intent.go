@@ -13,6 +13,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/core/le"
+	"github.com/openvstorage/arakoon-go/core/remedy"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/core/tlog"
 )
@@ -156,7 +157,8 @@ func (in *intent) interrupted(err error) error {
 		return nil
 	}
 	if in.isRestore() {
-		return fmt.Errorf("the restore was interrupted: %w. Next: correct the cause, and repeat arakoon restore", err)
+		return remedy.Wrap(fmt.Errorf("the restore was interrupted: %w", err),
+			remedy.Do("correct the cause, and repeat %s", remedy.Command("arakoon restore")))
 	}
 	return fmt.Errorf("the recovery was interrupted, and nothing was deleted: %w. Next: correct the cause, and repeat arakoon cluster recover --yes. If files have already been renamed, starting the node also completes the recovery, without asking the members", err)
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/remedy"
 )
 
 // Offer describes the data directory of one member of a stopped etcd cluster. Its indexes are those of etcd's log.
@@ -63,8 +64,9 @@ type Peer struct {
 func refuseEtcdPeers(peers []Peer) error {
 	for _, p := range peers {
 		if p.EtcdServer != "" {
-			return fmt.Errorf("member %s runs etcd. Arakoon cannot replace members one at a time, because its peer "+
-				"protocol differs. Next: stop etcd on all members before you start Arakoon, or start etcd here again", p.Name)
+			return remedy.Wrap(fmt.Errorf("member %s runs etcd. Arakoon cannot replace members one at a time, "+
+				"because its peer protocol differs", p.Name),
+				remedy.Do("stop etcd on all members before you start Arakoon, or start etcd here again"))
 		}
 	}
 	return nil
@@ -76,9 +78,9 @@ func RefuseBesideEtcd(peers []Peer, onlyJoins bool) error {
 	converted := slices.ContainsFunc(peers, func(p Peer) bool { return p.ClusterID != "" })
 	converts := func(p Peer) bool { return p.Offer != nil && (!onlyJoins || !p.Offer.Restored) }
 	if i := slices.IndexFunc(peers, converts); i >= 0 && !converted {
-		return fmt.Errorf("member %s is converting etcd's data, but this directory is empty. Next: check that its disk "+
-			"is mounted. If the data is lost, go back to etcd as in docs/guides/etcd-binary.md, and replace this member",
-			peers[i].Name)
+		return remedy.Wrap(fmt.Errorf("member %s is converting etcd's data, but this directory is empty", peers[i].Name),
+			remedy.Do("check that its disk is mounted. If the data is lost, go back to etcd as in "+
+				"docs/guides/etcd-binary.md, and replace this member"))
 	}
 	return refuseEtcdPeers(peers)
 }
@@ -93,20 +95,23 @@ func collectOffers(own Offer, peers []Peer) (offers []Offer, missing []Peer, err
 				return nil, nil, err
 			}
 		case p.ClusterID != "":
-			return nil, nil, fmt.Errorf("member %s already runs in an Arakoon cluster, beside which etcd's data must not "+
-				"found another. Next: if that cluster has your data, %s. To give its data up instead, stop all of its "+
-				"members and restore each of them", p.Name, joinInstead)
+			return nil, nil, remedy.Wrap(fmt.Errorf("member %s already runs in an Arakoon cluster, beside which "+
+				"etcd's data must not found another", p.Name),
+				remedy.Do("if that cluster has your data, %s. To give its data up instead, stop all of its "+
+					"members and restore each of them", joinInstead))
 		case p.Offer == nil:
 			missing = append(missing, p)
 		case p.Offer.Name != p.Name || p.Offer.Cluster != own.Cluster:
 			// The voters decide what can be committed, so the rule of chooseFounder needs agreement about them.
-			return nil, nil, fmt.Errorf("the directory of %s lists other members than this one, or belongs to another "+
-				"cluster. Next: if you have restored a snapshot, restore it on all members with the same --initial-cluster "+
-				"and token. Otherwise %s", p.Name, RestartEtcd)
+			return nil, nil, remedy.Wrap(fmt.Errorf("the directory of %s lists other members than this one, or "+
+				"belongs to another cluster", p.Name),
+				remedy.Do("if you have restored a snapshot, restore it on all members with the same "+
+					"--initial-cluster and token. Otherwise %s", RestartEtcd))
 		case p.Offer.Restored != own.Restored || own.Restored && !p.Offer.sameData(own):
 			// A restore resets the index, so the highest index would not identify the newest data.
-			return nil, nil, fmt.Errorf("the directories of %s and %s were not restored from the same snapshot. "+
-				"Next: restore one snapshot on all members", own.Name, p.Name)
+			return nil, nil, remedy.Wrap(fmt.Errorf("the directories of %s and %s were not restored from the same "+
+				"snapshot", own.Name, p.Name),
+				remedy.Do("restore one snapshot on all members"))
 		default:
 			offers = append(offers, *p.Offer)
 		}
@@ -129,14 +134,15 @@ func refuseOutsider(own Offer, p Peer) error {
 	case p.ClusterID == "" && !separateRestore:
 		return nil
 	case own.Restored:
-		return fmt.Errorf("this directory was restored as a cluster without %s, which --initial-cluster lists and which "+
-			"has data too. Next: for one cluster, stop all members, move their directories to a safe place, and repeat "+
-			"etcdutl snapshot restore on each with its --name, --initial-advertise-peer-urls and --initial-cluster. "+
-			"If %[1]s belongs to another cluster, %s. To join that cluster, %s", p.Name, correctFlag, joinInstead)
+		return remedy.Wrap(fmt.Errorf("this directory was restored as a cluster without %s, which --initial-cluster lists "+
+			"and which has data too", p.Name),
+			remedy.Do("for one cluster, stop all members, move their directories to a safe place, and repeat etcdutl "+
+				"snapshot restore on each with its --name, --initial-advertise-peer-urls and --initial-cluster. "+
+				"If %s belongs to another cluster, %s. To join that cluster, %s", p.Name, correctFlag, joinInstead))
 	default:
-		return fmt.Errorf("--initial-cluster lists %s, which is not a member according to etcd's data, and another "+
-			"cluster runs at its URL. Next: if that entry is outdated, %s. Only if that cluster has newer data, %s",
-			p.Name, correctFlag, joinInstead)
+		return remedy.Wrap(fmt.Errorf("--initial-cluster lists %s, which is not a member according to etcd's "+
+			"data, and another cluster runs at its URL", p.Name),
+			remedy.Do("if that entry is outdated, %s. Only if that cluster has newer data, %s", correctFlag, joinInstead))
 	}
 }
 
@@ -148,7 +154,7 @@ const RestartEtcd = "start etcd 3.5 or later once more on all members, wait unti
 func chooseFounder(offers []Offer) (string, error) {
 	voters := slices.DeleteFunc(slices.Clone(offers), func(o Offer) bool { return o.Learner })
 	if len(voters) == 0 {
-		return "", errors.New("etcd's directories list no voter. Next: " + RestartEtcd)
+		return "", remedy.Wrap(errors.New("etcd's directories list no voter"), remedy.Do("%s", RestartEtcd))
 	}
 	best := slices.MaxFunc(voters, func(a, b Offer) int { return cmp.Compare(a.Applied, b.Applied) })
 	// Learners count as holders, because some versions of etcd fail to record a promotion in the database.
@@ -157,8 +163,10 @@ func chooseFounder(offers []Offer) (string, error) {
 	for _, o := range offers {
 		if o.Applied == best.Applied && !o.sameData(best) {
 			// etcd's database has no checksums, so damage on the founder would spread to all members unnoticed.
-			return "", fmt.Errorf("the databases of %s and %s differ although both end at index %d. Next: start etcd, "+
-				"find the damaged member with etcdctl endpoint hashkv --cluster, and replace it", best.Name, o.Name, o.Applied)
+			return "", remedy.Wrap(fmt.Errorf("the databases of %s and %s differ although both end at index %d",
+				best.Name, o.Name, o.Applied),
+				remedy.Do("start etcd, find the damaged member with etcdctl endpoint hashkv --cluster, and "+
+					"replace it"))
 		}
 		if o.Last >= best.Applied {
 			reaching++
@@ -171,12 +179,14 @@ func chooseFounder(offers []Offer) (string, error) {
 	switch majority := len(voters)/2 + 1; {
 	case ahead >= majority || commitAhead:
 		// An update is committed once a majority has logged it, and etcd writes its database only later.
-		return "", fmt.Errorf("etcd's logs hold updates that may have been acknowledged, but that no database contains "+
-			"(the best, on %s, ends at index %d). Next: %s", best.Name, best.Applied, RestartEtcd)
+		return "", remedy.Wrap(fmt.Errorf("etcd's logs hold updates that may have been acknowledged, but that no "+
+			"database contains (the best, on %s, ends at index %d)", best.Name, best.Applied),
+			remedy.Do("%s", RestartEtcd))
 	case reaching < majority:
 		// The index then belongs to another history, such as the one before a restore of the other members.
-		return "", fmt.Errorf("the database of %s ends at index %d, which the logs of a majority do not reach. "+
-			"Next: check that its directory belongs to this cluster. Then %s", best.Name, best.Applied, RestartEtcd)
+		return "", remedy.Wrap(fmt.Errorf("the database of %s ends at index %d, which the logs of a majority do "+
+			"not reach", best.Name, best.Applied),
+			remedy.Do("check that its directory belongs to this cluster. Then %s", RestartEtcd))
 	}
 	return best.Name, nil
 }

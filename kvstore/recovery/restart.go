@@ -5,14 +5,16 @@ import (
 	"path"
 
 	"github.com/openvstorage/arakoon-go/core/disk"
+	"github.com/openvstorage/arakoon-go/core/remedy"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/core/tlog"
 	"github.com/openvstorage/arakoon-go/kvstore"
 )
 
 // ErrRestoreInterrupted means that the directories belong to a restore that has not completed.
-var ErrRestoreInterrupted = errors.New("a restore into this node's directories was interrupted, so they hold no usable data. " +
-	"Next: repeat arakoon restore. To give the restore up, move the files in the directories away")
+var ErrRestoreInterrupted = remedy.Wrap(
+	errors.New("a restore into this node's directories was interrupted, so they hold no usable data"),
+	remedy.Do("repeat %s. To give the restore up, move the files in the directories away", remedy.Command("arakoon restore")))
 
 // stateFiles returns the existing files that hold a node's log or store.
 func stateFiles(files replica.Files) (found []replica.File, err error) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
+	"github.com/openvstorage/arakoon-go/core/remedy"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/core/tlog"
 	"github.com/openvstorage/arakoon-go/kvstore"
@@ -375,7 +376,8 @@ func explainFull(err error) error {
 	if !errors.Is(err, disk.ErrFull) {
 		return err
 	}
-	return fmt.Errorf("the restored store does not fit: %w. Next: free some space, or configure directories on a larger disk", err)
+	return remedy.Wrap(fmt.Errorf("the restored store does not fit: %w", err),
+		remedy.Do("free some space, or configure directories on a larger disk"))
 }
 
 // Commit creates the new cluster and puts its files in place. now is the wall-clock time. If Commit is

@@ -8,6 +8,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
+	"github.com/openvstorage/arakoon-go/core/remedy"
 )
 
 // The first two pages of the file are the meta slots, and the third is the sync marker. Checkpoints
@@ -211,7 +212,9 @@ func decodeMeta(b []byte) (metaPage, error) {
 	case le.Uint32(b[metaCRC:]) != checksum(b[:metaCRC]):
 		return metaPage{}, fmt.Errorf("%w: meta page checksum mismatch", ErrDamaged)
 	case le.Uint32(b[8:]) < metaVersion || le.Uint32(b[8:]) > packedVersion:
-		return metaPage{}, fmt.Errorf("%w: found version %d, but this binary supports only up to version %d. Next: start a newer version of arakoon", ErrNewer, le.Uint32(b[8:]), packedVersion)
+		return metaPage{}, remedy.Wrap(fmt.Errorf("%w: found version %d, but this binary supports only up to "+
+			"version %d", ErrNewer, le.Uint32(b[8:]), packedVersion),
+			remedy.Do("start a newer version of arakoon"))
 	}
 	m := metaPage{ckpt: le.Uint64(b[16:]), rootInfo: getRootInfo(b[32:]), pages: le.Uint32(b[76:]), freeList: getRef(b[80:])}
 	if m.ckpt == 0 || !m.getState(b) || m.pages < firstPage || !m.rootInfo.valid() || !m.second.valid() {
@@ -364,8 +367,10 @@ func (m *metas) unusable() error {
 	case errors.Is(err, ErrOCaml):
 		return err
 	case errors.Is(err, ErrForeign):
-		return fmt.Errorf("%w. Next: check the path in the configuration file. If it is correct, move this file to a safe place and start the node, "+
-			"which rebuilds the store from its log or from a peer. If it has neither, run arakoon cluster recover", err)
+		return remedy.Wrap(err,
+			remedy.Do("check the path in the configuration file. If it is correct, move this file to a safe place "+
+				"and start the node, which rebuilds the store from its log or from a peer. If it has neither, run "+
+				"arakoon cluster recover"))
 	default:
 		return fmt.Errorf("%w (both meta slots are invalid)", err)
 	}

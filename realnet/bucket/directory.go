@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/openvstorage/arakoon-go/core/remedy"
 	"github.com/openvstorage/arakoon-go/kvstore/archive"
 	"github.com/openvstorage/arakoon-go/realnet/internal/destination"
 	"github.com/openvstorage/arakoon-go/realnet/osdisk"
@@ -55,7 +56,8 @@ func (d *directory) checkRoot() error {
 	info, err := os.Stat(d.root)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("the directory %s does not exist. Next: mount its file system, or create it", d.root)
+		return remedy.Wrap(fmt.Errorf("the directory %s does not exist", d.root),
+			remedy.Do("mount its file system, or create it"))
 	case err != nil:
 		return err
 	case !info.IsDir():
@@ -322,7 +324,7 @@ func (u *fileUpload) commit(ctx context.Context, part []byte) error {
 		}
 		return archive.ErrExists
 	case errors.Is(err, unix.EPERM) || errors.Is(err, errors.ErrUnsupported):
-		return fmt.Errorf("%w. Next: check that the file system supports hard links", err)
+		return remedy.Wrap(err, remedy.Do("check that the file system supports hard links"))
 	default:
 		return err
 	}

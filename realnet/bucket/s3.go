@@ -19,6 +19,7 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
+	"github.com/openvstorage/arakoon-go/core/remedy"
 	"github.com/openvstorage/arakoon-go/kvstore/archive"
 )
 
@@ -30,7 +31,9 @@ const probeName = ".conditional-write-test"
 // limit the duration of a response, so every repetition over a slow link would be cut off too.
 const minResumedBytes = 64 << 10
 
-var errOverwrites = errors.New("the S3 server ignores the header If-None-Match, so two masters could overwrite each other's objects. Next: use a server that supports conditional writes")
+var errOverwrites = remedy.Wrap(errors.New("the S3 server ignores the header If-None-Match, so two masters could "+
+	"overwrite each other's objects"),
+	remedy.Do("use a server that supports conditional writes"))
 
 // s3 stores objects in S3-compatible storage. Every write is conditional on the absence of the
 // object.
@@ -60,24 +63,30 @@ func (s *s3) explain(err error) error {
 	case response.Code == minio.PreconditionFailed || status == http.StatusPreconditionFailed:
 		return archive.ErrExists
 	case response.Code == minio.NoSuchBucket:
-		return fmt.Errorf("the bucket %s does not exist at %s. Next: create it, or correct the URL", s.bucket, s.client.EndpointURL())
+		return remedy.Wrap(fmt.Errorf("the bucket %s does not exist at %s", s.bucket, s.client.EndpointURL()),
+			remedy.Do("create it, or correct the URL"))
 	case status == http.StatusForbidden || status == http.StatusUnauthorized || response.Code == "ExpiredToken":
 		s.credentials.Expire() // they may have been replaced
 		if s.chain.anonymous.Load() {
-			return fmt.Errorf("%s: no S3 credentials were found. Next: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or provide a shared credentials file or a role", response.Code)
+			return remedy.Wrap(fmt.Errorf("%s: no S3 credentials were found", response.Code),
+				remedy.Do("set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or provide a shared credentials file "+
+					"or a role"))
 		}
-		return fmt.Errorf("%s: %s. Next: check the credentials, and their permissions on the bucket %s",
-			response.Code, message, s.bucket)
+		return remedy.Wrap(fmt.Errorf("%s: %s", response.Code, message),
+			remedy.Do("check the credentials, and their permissions on the bucket %s", s.bucket))
 	case status == http.StatusNotImplemented || status == http.StatusMethodNotAllowed || response.Code == minio.NotImplemented:
-		return fmt.Errorf("the server does not support the request: %s. Next: check that the endpoint is an S3 server "+
-			"that supports conditional writes (If-None-Match) and multipart uploads, or back up to a directory", message)
+		return remedy.Wrap(fmt.Errorf("the server does not support the request: %s", message),
+			remedy.Do("check that the endpoint is an S3 server that supports conditional writes (If-None-Match) "+
+				"and multipart uploads, or back up to a directory"))
 	case errors.As(err, new(x509.UnknownAuthorityError)):
-		return fmt.Errorf("%w. Next: set AWS_CA_BUNDLE to a PEM file with the CA certificate of the S3 server, "+
-			"and restart the node or repeat the command", err)
+		return remedy.Wrap(err,
+			remedy.Do("set AWS_CA_BUNDLE to a PEM file with the CA certificate of the S3 server, and restart the "+
+				"node or repeat the command"))
 	case errors.As(err, new(*tls.CertificateVerificationError)):
-		return fmt.Errorf("%w. Next: check that the S3 server's certificate is current and names the endpoint's host", err)
+		return remedy.Wrap(err,
+			remedy.Do("check that the S3 server's certificate is current and names the endpoint's host"))
 	case errors.Is(err, http.ErrSchemeMismatch):
-		return fmt.Errorf("%w. Next: enable TLS on the S3 server, or use an endpoint that starts with http://", err)
+		return remedy.Wrap(err, remedy.Do("enable TLS on the S3 server, or use an endpoint that starts with http://"))
 	case status == 0:
 		return transientError{err}
 	case status >= http.StatusInternalServerError || status == http.StatusTooManyRequests:

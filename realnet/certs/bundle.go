@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/openvstorage/arakoon-go/core/remedy"
 )
 
 // A Bundle holds the certificates loaded from the files at one point in time. It is immutable.
@@ -220,7 +222,7 @@ func CheckHosts(c *x509.Certificate, hosts []string) error {
 		return nil
 	}
 	slices.Sort(missing)
-	return fmt.Errorf("the certificate does not cover %s, so etcd and HTTPS clients cannot connect there. "+
-		"Next: run arakoon tls renew with the current configuration file, or ask your own CA for a new certificate",
-		strings.Join(slices.Compact(missing), ", "))
+	return remedy.Wrap(fmt.Errorf("the certificate does not cover %s, so etcd and HTTPS clients cannot connect there",
+		strings.Join(slices.Compact(missing), ", ")),
+		remedy.Either(remedy.Do("run %s with the current configuration file, or ask your own CA for a new certificate", renew), askIssuer))
 }

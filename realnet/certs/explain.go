@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/openvstorage/arakoon-go/core/remedy"
 )
 
 // Reason classifies a TLS failure that persists until an operator changes a certificate file or an
@@ -38,38 +40,70 @@ const (
 	Revoked
 )
 
-const useSameCA = "use the same tls_ca_cert on both sides, with certificates signed by that CA. " +
-	"If the CA was replaced: arakoon install NAME.bundle --update"
+// The steps of this package differ for a node with etcd's flags, whose certificates do not come from "arakoon tls".
+var (
+	askIssuer    = remedy.Do("obtain a certificate from the CA of the cluster")
+	replaceFiles = remedy.Do("replace the certificate and key files, which a node reloads without a restart")
+	sameScheme   = remedy.Do("use the same scheme, http or https, on both sides")
+	renew        = remedy.Command("arakoon tls renew")
+
+	// Renew is the next step for a certificate that is about to expire.
+	Renew = remedy.Either(renew, replaceFiles)
+	// Issue is the next step for a client without a certificate.
+	Issue = remedy.Either(remedy.Command("arakoon tls issue NAME"), askIssuer)
+
+	issueNode    = remedy.Command("arakoon tls issue NODE")
+	renewExpired = remedy.Do("%s, or correct the clock",
+		remedy.Either(remedy.Do("%s and install the new bundles", renew), replaceFiles))
+	useSameCA = remedy.Either(
+		remedy.Do("use the same tls_ca_cert on both sides, with certificates signed by that CA. If the CA was replaced: %s",
+			remedy.Command("arakoon install NAME.bundle --update")),
+		remedy.Do("compare the issuer with --trusted-ca-file, --peer-trusted-ca-file or the client's CA file"))
+)
 
 // reasonTexts holds the description and the suggested remedy for each Reason.
-var reasonTexts = [...]struct{ what, next string }{
-	Expired:       {"the certificate has expired or is not valid yet", "arakoon tls renew and install the new bundles, or correct the clock"},
+var reasonTexts = [...]struct {
+	what string
+	next remedy.Step
+}{
+	Expired:       {"the certificate has expired or is not valid yet", renewExpired},
 	UnknownCA:     {"the certificate is signed by an untrusted CA", useSameCA},
-	WeakSignature: {"the certificate is signed with SHA-1 or MD5, which can be forged", "reissue it with SHA-256"},
-	WrongAddress: {"the peer's certificate is not valid for its address", "add that address to the certificate. " +
-		"If a proxy or NAT changes the address of a caller, pass --peer-skip-client-san-verification"},
+	WeakSignature: {"the certificate is signed with SHA-1 or MD5, which can be forged", remedy.Do("reissue it with SHA-256")},
+	WrongAddress: {"the peer's certificate is not valid for its address", remedy.Do("add that address to the certificate. " +
+		"If a proxy or NAT changes the address of a caller, pass --peer-skip-client-san-verification")},
 	NotAllowed: {"the peer's certificate is not allowed",
-		"compare it with --peer-cert-allowed-cn and --peer-cert-allowed-hostname"},
-	WrongName:         {"the certificate has the wrong name", "check the node's address and its tls_cert, or create a certificate with arakoon tls issue NODE"},
-	NotANode:          {"the certificate has the wrong key usage: a node certificate must allow serverAuth and clientAuth", "arakoon tls issue NODE"},
-	NoCertificate:     {"the remote side presented no certificate", "create one with arakoon tls issue NAME"},
-	PeerUsesPlaintext: {"the remote side uses plaintext, but the local side uses TLS", "use the same tls options on both sides, or set tls_optional = true while they differ"},
-	PeerUsesTLS:       {"the remote side uses TLS, but the local side uses plaintext", "use the same tls options on both sides, and restart a node after changing them"},
-	NothingInCommon:   {"the two sides have no TLS version or cipher suite in common", "check tls_version and tls_cipher_list"},
-	OwnExpired:        {"the remote side reports that the local certificate has expired or is not valid yet", "arakoon tls renew and install the new bundles, or correct the clock"},
-	OwnUnknownCA:      {"the remote side does not trust the CA of the local certificate", useSameCA},
-	OwnRefused: {"the remote side rejected the local certificate", "check its CA, name and dates with arakoon tls show, " +
-		"and ask an admin whether it was revoked"},
-	OwnMissing:  {"the remote side requires a certificate, but none is configured", "create one with arakoon tls issue NAME, and set tls_cert and tls_key"},
-	NodeRemoved: {"the certificate belongs to a node that was removed from the cluster", "shut that node down, or add it again with arakoon member add"},
-	Revoked:     {"the certificate has been revoked", "use the newest certificate, or create one with arakoon user cert NAME"},
+		remedy.Do("compare it with --peer-cert-allowed-cn and --peer-cert-allowed-hostname")},
+	WrongName: {"the certificate has the wrong name", remedy.Either(
+		remedy.Do("check the node's address and its tls_cert, or create a certificate with %s", issueNode),
+		remedy.Do("use a certificate that lists the host of the URL"))},
+	NotANode: {"the certificate has the wrong key usage: a node certificate must allow serverAuth and clientAuth",
+		remedy.Either(issueNode, askIssuer)},
+	NoCertificate: {"the remote side presented no certificate", remedy.Either(remedy.Do("create one with %s", Issue), askIssuer)},
+	PeerUsesPlaintext: {"the remote side uses plaintext, but the local side uses TLS", remedy.Either(
+		remedy.Do("use the same tls options on both sides, or set tls_optional = true while they differ"), sameScheme)},
+	PeerUsesTLS: {"the remote side uses TLS, but the local side uses plaintext", remedy.Either(
+		remedy.Do("use the same tls options on both sides, and restart a node after changing them"), sameScheme)},
+	NothingInCommon: {"the two sides have no TLS version or cipher suite in common", remedy.Either(
+		remedy.Do("check tls_version and tls_cipher_list"), remedy.Do("check --tls-min-version and --cipher-suites"))},
+	OwnExpired:   {"the remote side reports that the local certificate has expired or is not valid yet", renewExpired},
+	OwnUnknownCA: {"the remote side does not trust the CA of the local certificate", useSameCA},
+	OwnRefused: {"the remote side rejected the local certificate", remedy.Either(
+		remedy.Do("check its CA, name and dates with %s, and ask an admin whether it was revoked", remedy.Command("arakoon tls show")),
+		remedy.Do("read the reason in the log of the remote side, and check the CA, addresses and dates of the certificate"))},
+	OwnMissing: {"the remote side requires a certificate, but none is configured", remedy.Either(
+		remedy.Do("create one with %s, and set tls_cert and tls_key", Issue),
+		remedy.Do("%s, and pass it with --tls-cert and --tls-key", askIssuer))},
+	NodeRemoved: {"the certificate belongs to a node that was removed from the cluster",
+		remedy.Do("shut that node down, or add it again with %s", remedy.Command("arakoon member add NODE"))},
+	Revoked: {"the certificate has been revoked",
+		remedy.Do("use the newest certificate, or create one with %s", remedy.Command("arakoon user cert NAME"))},
 }
 
 // String returns a general description of the failure, which contains no data from the connection.
 func (m Reason) String() string { return reasonTexts[m].what }
 
 // Next returns the suggested remedy for the failure.
-func (m Reason) Next() string { return reasonTexts[m].next }
+func (m Reason) Next() remedy.Step { return reasonTexts[m].next }
 
 // Error describes a TLS failure that is caused by a misconfiguration.
 type Error struct {
@@ -84,6 +118,9 @@ func (e *Error) Error() string {
 	}
 	return fmt.Sprintf("TLS: %v (%s). Next: %s", e.Reason, e.Detail, e.Reason.Next())
 }
+
+// NextStep returns the step with which the text of the error ends.
+func (e *Error) NextStep() remedy.Step { return e.Reason.Next() }
 
 // Explain converts an error from a TLS connection to an *Error. If the cause is not recognized, it
 // returns err unchanged.

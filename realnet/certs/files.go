@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/openvstorage/arakoon-go/core/remedy"
 )
 
 // Paths holds the paths of the PEM files used for TLS. CA may contain several certificates, and is
@@ -116,7 +118,8 @@ func (p Paths) CheckKeyMode() error {
 		forbidden |= 0o040
 	}
 	if mode := info.Mode().Perm(); mode&forbidden != 0 {
-		return fmt.Errorf("other users can read the private key %s (mode %04o). Next: chmod 600 %[1]s, and replace the CA if the key may have been copied", p.Key, mode)
+		return remedy.Wrap(fmt.Errorf("other users can read the private key %s (mode %04o)", p.Key, mode),
+			remedy.Do("%s, and replace the CA if the key may have been copied", remedy.Command("chmod 600 %s", p.Key)))
 	}
 	return nil
 }

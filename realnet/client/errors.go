@@ -188,6 +188,14 @@ const (
 	sizeLimitText = "the data exceeds its size limit"
 )
 
+func isNoSpace(message string) bool {
+	return strings.HasPrefix(message, diskFullText) || strings.HasPrefix(message, sizeLimitText)
+}
+
+// NoSpace reports whether the call failed with [ErrLimit] because a disk is full or the data exceeds its size limit.
+// A smaller request would then fail too.
+func (e *Error) NoSpace() bool { return e.Err == ErrLimit && isNoSpace(e.Message) }
+
 // sentinelFor maps a server's error response to one of the package's Err variables.
 func sentinelFor(e *command.Error, op wire.Op) error {
 	switch e.Code {
@@ -206,7 +214,7 @@ func sentinelFor(e *command.Error, op wire.Op) error {
 	case command.CodeUserFunctionFailure:
 		return ErrUserFunction
 	case command.CodeBadInput:
-		if strings.HasPrefix(e.Message, diskFullText) || strings.HasPrefix(e.Message, sizeLimitText) {
+		if isNoSpace(e.Message) {
 			return ErrLimit
 		}
 		if op == wire.OpUserFunction || command.AboutCall(e.Message) {

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/openvstorage/arakoon-go/core/remedy"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
@@ -51,9 +52,10 @@ func (i *incarnation) admit(m *clusterinfo.Membership) error {
 	case known.Matches(m.Cluster):
 		return errReplaced
 	default:
-		return fmt.Errorf("%w: the node has cluster_incarnation %s, but this client has used %s. "+
-			"Next: remove the addresses of the wrong cluster. If the cluster was created again on purpose, "+
-			"restart the program or create a new client", errUnrelated, m.Cluster, known.Cluster)
+		return remedy.Wrap(fmt.Errorf("%w: the node has cluster_incarnation %s, but this client has used %s",
+			errUnrelated, m.Cluster, known.Cluster),
+			remedy.Do("remove the addresses of the wrong cluster. If the cluster was created again on purpose, "+
+				"restart the program or create a new client"))
 	}
 }
 

@@ -1,6 +1,10 @@
 package clusterinfo
 
-import "time"
+import (
+	"time"
+
+	"github.com/openvstorage/arakoon-go/core/remedy"
+)
 
 // BackupStatus describes continuous backup on one node. Only the master reports on the archive, so
 // the fields after Active are zero on all other nodes.
@@ -13,6 +17,8 @@ type BackupStatus struct {
 	// Problem describes what is wrong, followed by the operator's next step. It is empty if nothing
 	// is wrong. A [Health] report contains only a summary.
 	Problem string `json:"problem,omitempty"`
+	// Steps holds the next step of Problem.
+	Steps remedy.Steps `json:"steps,omitempty"`
 	// WrongMarker is true if the marker file of the destination is missing or different. This usually
 	// means that the node does not see the shared directory.
 	WrongMarker bool `json:"wrong_marker,omitempty"`

@@ -1,6 +1,10 @@
 package clusterinfo
 
-import "time"
+import (
+	"time"
+
+	"github.com/openvstorage/arakoon-go/core/remedy"
+)
 
 // Health describes the state of a node, as included in its [Membership] report. It contains no file
 // paths, keys or user names, because any client may request it.
@@ -82,6 +86,8 @@ type Health struct {
 	// Problems describes the faults that have no field of their own, each followed by the operator's next
 	// step if there is one.
 	Problems []string `json:"problems,omitempty"`
+	// Steps holds the next steps of Waiting, Repair, Clock and Problems, by the text of each.
+	Steps remedy.Steps `json:"steps,omitempty"`
 	// Differences lists the settings of the node's configuration file that the cluster does not use.
 	Differences []string `json:"differences,omitempty"`
 	// FailedChecks names the readiness checks that fail. It is empty if the node is ready, and nil if the

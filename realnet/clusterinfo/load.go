@@ -3,6 +3,8 @@ package clusterinfo
 import (
 	"fmt"
 	"time"
+
+	"github.com/openvstorage/arakoon-go/core/remedy"
 )
 
 // Load describes a run of "arakoon load" that has not finished.
@@ -41,10 +43,10 @@ func (l Load) String() string {
 }
 
 // Advice returns the operator's next step.
-func (l Load) Advice() string {
-	advice := "load the same input again, or keep the partial data with arakoon load --dismiss " + l.ID
+func (l Load) Advice() remedy.Step {
+	step := remedy.Do("load the same input again, or keep the partial data with %s", remedy.Command("arakoon load --dismiss %s", l.ID))
 	if !l.Stalled {
-		return "if it is no longer running, " + advice
+		return remedy.Do("if it is no longer running, %s", step)
 	}
-	return advice
+	return step
 }

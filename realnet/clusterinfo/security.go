@@ -1,9 +1,12 @@
 package clusterinfo
 
 import (
+	"errors"
 	"time"
 
+	"github.com/openvstorage/arakoon-go/core/remedy"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/certs"
 )
 
 // Types used for access control.
@@ -34,6 +37,10 @@ type Protection struct {
 	Open      []string `json:"open"`
 	Plaintext []string `json:"clear_text"`
 	Warnings  []string `json:"warnings"`
+	// Refusals repeats the Warnings whose cause makes TLS handshakes fail.
+	Refusals []string `json:"refusals,omitempty"`
+	// Steps holds the next steps of the Warnings.
+	Steps remedy.Steps `json:"steps,omitempty"`
 	// UsedCertificates holds short hashes of the certificates with which clients have connected since the
 	// node started. It may contain duplicates, and contains no names because callers without a role can read it.
 	UsedCertificates []string `json:"used_certificates,omitempty"`
@@ -46,4 +53,13 @@ type Certificate struct {
 	DaysLeft int       `json:"days_left"` // whole days until expiry, negative after it
 	Issuer   string    `json:"issuer"`
 	Trusts   []string  `json:"trusts"` // names of the CAs that the node trusts
+}
+
+// Warn adds a warning, with the step for a node with or without etcd's flags. Only servers call it.
+func (p *Protection) Warn(problem error, etcdFlags bool) {
+	text := p.Steps.Add(remedy.Split(problem), etcdFlags)
+	p.Warnings = append(p.Warnings, text)
+	if errors.As(problem, new(*certs.Error)) {
+		p.Refusals = append(p.Refusals, text)
+	}
 }

@@ -2,10 +2,10 @@ package config
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 
+	"github.com/openvstorage/arakoon-go/core/remedy"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 )
 
@@ -30,7 +30,8 @@ func (c *Config) dialer(encrypted bool) (certs.Dialer, error) {
 	if err != nil {
 		// The error is deliberately not wrapped. For a permission error, the command line would
 		// suggest changing the file's owner, which is bad advice for another user's private key.
-		return certs.Dialer{}, fmt.Errorf("%v. Next: run this as the owner of these files, or create your own certificate with arakoon tls issue NAME and pass it with --tls-cert", err)
+		return certs.Dialer{}, remedy.Wrap(errors.New(err.Error()), remedy.Do("run this as the owner of these files, or %s "+
+			"and pass it with --tls-cert", remedy.Either(remedy.Do("create your own certificate with %s", certs.Issue), certs.Issue)))
 	}
 	if len(t.Hosts) > 0 {
 		return certs.Dialer{TLS: files.HostConfig(t.Protocol, t.Hosts)}, nil

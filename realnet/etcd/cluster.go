@@ -56,7 +56,7 @@ func (s *Server) Status(ctx context.Context, _ *pb.StatusRequest) (*pb.StatusRes
 	if !s.followsMaster() {
 		response.Errors = append(response.Errors, rpctypes.ErrNoLeader.Error())
 	}
-	if why := s.advise(advice.Waiting(&st)); why != "" {
+	if why := advice.Waiting(&st).For(s.cfg.EtcdFlags); why != "" {
 		response.Errors = append(response.Errors, why)
 	}
 	return response, nil
@@ -138,12 +138,4 @@ func checksum(sum uint32, e mvcc.Entry) uint32 {
 		head = binary.AppendVarint(head, n)
 	}
 	return crc32.Update(crc32.Update(sum, crc32.IEEETable, head), crc32.IEEETable, e.Value)
-}
-
-// advise adapts the next step in a text to the way in which the node was started.
-func (s *Server) advise(text string) string {
-	if s.cfg.EtcdFlags {
-		return advice.ForEtcdFlags(text)
-	}
-	return text
 }

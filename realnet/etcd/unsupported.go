@@ -23,7 +23,6 @@ var alternatives = map[string]string{
 // name that the client sent, and may be arbitrary text.
 func (s *Server) unsupported(method string) error {
 	if next, known := alternatives[method]; known {
-		next = s.advise(next)
 		return status.Errorf(codes.Unimplemented, "arakoon: %s is not supported. Next: %s", path.Base(method), next)
 	}
 	return status.Errorf(codes.Unimplemented, "arakoon: the method %.200q is unknown. Next: use a call of the API of etcd %s", method, Version)

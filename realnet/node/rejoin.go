@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/remedy"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/core/tlog"
 	"github.com/openvstorage/arakoon-go/kvstore"
@@ -37,11 +38,11 @@ type UnreadableError struct {
 }
 
 // Error describes the damage, and gives the next step.
-func (e *UnreadableError) Error() string { return fmt.Sprintf("%v. %s", e.Damage, e.Advice("")) }
+func (e *UnreadableError) Error() string { return fmt.Sprintf("%v. %v", e.Damage, e.Advice("")) }
 
 // Advice returns the part of the error's text that follows the damage. Unless configFile is empty, the
 // advice inserts it as it is into the command that recovers this node.
-func (e *UnreadableError) Advice(configFile string) string {
+func (e *UnreadableError) Advice(configFile string) remedy.Message {
 	return advice.Unreadable(advice.UnreadableNode{
 		Name: e.node, Damage: e.Damage, Reason: e.Reason, Alone: e.alone, ConfigFile: configFile,
 		OtherBranch: errors.Is(e.Reason, recovery.ErrOtherBranch),

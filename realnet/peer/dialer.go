@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/remedy"
 	"github.com/openvstorage/arakoon-go/realnet/address"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
@@ -341,21 +342,38 @@ const refusalLasts = 3 * reconnectCap
 // membership.
 func (r *Refusal) Temporary() bool { return r.reason == handshake.UnknownName && r.member }
 
-// Error returns an explanation of the refusal for operators.
-func (r *Refusal) Error() string {
+// Message explains the refusal to an operator.
+func (r *Refusal) Message() remedy.Message {
 	if r.Temporary() {
-		return r.peer + " does not recognize this node: one of the two has not yet learned of a membership change"
+		return remedy.Message{Problem: r.peer + " does not recognize this node: one of the two has not yet learned of a membership change"}
 	}
 	switch r.reason {
 	case handshake.UnknownName:
-		return fmt.Sprintf("%s does not recognize %s as a member. Next, if this node is new to the cluster: arakoon member add %[2]s", r.peer, r.node)
+		return remedy.Message{Problem: fmt.Sprintf("%s does not recognize %s as a member", r.peer, r.node),
+			Next: remedy.Do("if this node is new to the cluster, run %s", remedy.Either(addMember(r.node),
+				remedy.Do("%s, and start %s with an empty --data-dir", addMember(r.node), r.node)))}
 	case handshake.NameInUse:
-		return fmt.Sprintf("%s is connected to another process called %s, and this process must wait until that one exits. Next: stop the process that should not be running", r.peer, r.node)
+		return remedy.Message{
+			Problem: fmt.Sprintf("%s is connected to another process called %s, and this process must wait until that one exits", r.peer, r.node),
+			Next:    remedy.Do("stop the process that should not be running")}
 	case handshake.Replaced:
-		return fmt.Sprintf("%s reports that this disk was replaced: another machine is now %s. Next: shut this node down", r.peer, r.node)
+		return remedy.Message{Problem: fmt.Sprintf("%s reports that this disk was replaced: another machine is now %s", r.peer, r.node),
+			Next: remedy.Do("shut this node down")}
 	case handshake.NotInFile:
-		return fmt.Sprintf("%s has moved or is a copy, and accepts only the addresses in its configuration file. Next: if it has moved, correct the address of %s in that file", r.peer, r.node)
+		return remedy.Message{Problem: r.peer + " has moved or is a copy, and accepts only the addresses in its configuration",
+			Next: remedy.Do("if it has moved, correct the address of %s in that configuration", r.node)}
 	default:
-		return fmt.Sprintf("refused by %s: see that node's log for the reason", r.peer)
+		return remedy.Message{Problem: fmt.Sprintf("refused by %s: see that node's log for the reason", r.peer)}
 	}
+}
+
+// Error returns the text of Message.
+func (r *Refusal) Error() string { return r.Message().String() }
+
+// NextStep returns the step of Message.
+func (r *Refusal) NextStep() remedy.Step { return r.Message().Next }
+
+// addMember returns the command that adds a member.
+func addMember(node string) remedy.Step {
+	return remedy.Either(remedy.Command("arakoon member add %s", node), remedy.Command("etcdctl member add %s --peer-urls URL", node))
 }

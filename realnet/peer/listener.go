@@ -10,6 +10,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/frame"
+	"github.com/openvstorage/arakoon-go/core/remedy"
 	"github.com/openvstorage/arakoon-go/realnet/address"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
@@ -85,7 +86,7 @@ func (t *Transport) receive(in *incoming) {
 	t.setSocketOptions(in.conn)
 	if why := t.acceptHandshake(in); why != nil {
 		if why.cause != "" {
-			t.warnings.Warn(why.cause, "remote", in.conn.RemoteAddr().String(), "reason", why.detail)
+			t.warnings.Warn(why.cause, "remote", in.conn.RemoteAddr().String(), "reason", remedy.Message{Problem: why.detail, Next: why.next})
 		}
 		return
 	}
@@ -103,6 +104,7 @@ func (t *Transport) receive(in *incoming) {
 type rejection struct {
 	cause  guard.Cause
 	detail string
+	next   remedy.Step // optional
 }
 
 // refusedText is the response to a hello that is refused because of its cluster ID or node names.
@@ -135,7 +137,7 @@ func (t *Transport) checkCertificate(conn net.Conn, from string) *rejection {
 		err = rule.CheckCaller(ctx, c.Identity.Leaf, from, conn.RemoteAddr())
 	}
 	if e, wrong := errors.AsType[*certs.Error](err); wrong {
-		return &rejection{"refused a peer: " + guard.Cause(e.Reason.String()), e.Detail + ". Next: " + e.Reason.Next()}
+		return &rejection{cause: "refused a peer: " + guard.Cause(e.Reason.String()), detail: e.Detail, next: e.Reason.Next()}
 	}
 	return nil
 }
@@ -176,7 +178,7 @@ func (t *Transport) handleHello(in *incoming, h handshake.Hello) *rejection {
 		version = 0
 		reason = refusedText
 	} else if version == 0 {
-		why = &rejection{"refused a peer with an incompatible protocol version", fmt.Sprintf("%s: %s", h.From, reason)}
+		why = &rejection{cause: "refused a peer with an incompatible protocol version", detail: fmt.Sprintf("%s: %s", h.From, reason)}
 	}
 	in.version = version
 	return t.writeHandshake(in, handshake.AppendWelcome(nil, version, reason), why)
@@ -189,7 +191,7 @@ func (t *Transport) writeHandshake(in *incoming, b []byte, why *rejection) *reje
 		t.stats.refused.Add(1)
 	}
 	if _, err := in.conn.Write(b); err != nil && why == nil {
-		return &rejection{"a peer's connection ended during the handshake", err.Error()}
+		return &rejection{cause: "a peer's connection ended during the handshake", detail: err.Error()}
 	}
 	return why
 }
@@ -219,9 +221,9 @@ func (t *Transport) handleIntroduction(in *incoming, h handshake.Hello) (why *re
 		own.Refusal = in.peer.addCaller(in)
 		claim := fmt.Sprintf("the process claims to be %s at %s", h.From, intro.Address)
 		if own.Refusal == handshake.NotInFile {
-			why = &rejection{"refused a peer whose address is not in the configuration file, because no address in that file matches the log", claim}
+			why = &rejection{cause: "refused a peer whose address is not in the configuration file, because no address in that file matches the log", detail: claim}
 		} else if own.Refusal != handshake.Accepted {
-			why = &rejection{"refused a second process that uses a peer's name", claim}
+			why = &rejection{cause: "refused a second process that uses a peer's name", detail: claim}
 		}
 	}
 	g := t.recoveredGenesis()
@@ -231,7 +233,7 @@ func (t *Transport) handleIntroduction(in *incoming, h handshake.Hello) (why *re
 		return why
 	}
 	if err := t.answerOrigin(in, h, g); err != nil && why == nil {
-		return &rejection{"a peer's connection ended during the handshake", err.Error()}
+		return &rejection{cause: "a peer's connection ended during the handshake", detail: err.Error()}
 	}
 	return why
 }
@@ -252,20 +254,22 @@ func (t *Transport) requestSeat(in *incoming, name string) *Peer {
 }
 
 func (t *Transport) rejectUnknown(h handshake.Hello) *rejection {
-	return &rejection{"refused a node that is neither a member nor in the configuration: use arakoon member add to admit it",
-		fmt.Sprintf("node %q is not a peer of %q", h.From, t.cfg.Name)}
+	return &rejection{cause: "refused a node that is neither a member nor in the configuration",
+		detail: fmt.Sprintf("node %q is not a peer of %q", h.From, t.cfg.Name), next: remedy.Do("use %s to admit it", addMember("NODE"))}
 }
 
 // checkHello returns a rejection if the hello names the wrong cluster or addressee or has an
 // invalid sender, and nil otherwise.
 func (t *Transport) checkHello(h handshake.Hello) *rejection {
 	if h.Cluster != t.cfg.ClusterID {
-		return &rejection{"refused a peer of another cluster: check cluster_id in both configurations",
-			fmt.Sprintf("this node belongs to cluster %q, but %q belongs to %q", t.cfg.ClusterID, h.From, h.Cluster)}
+		return &rejection{cause: "refused a peer of another cluster",
+			detail: fmt.Sprintf("this node belongs to cluster %q, but %q belongs to %q", t.cfg.ClusterID, h.From, h.Cluster),
+			next:   remedy.Either(remedy.Do("check cluster_id in both configurations"), remedy.Do("check --initial-cluster-token on both members"))}
 	}
 	if h.To != t.cfg.Name {
-		return &rejection{"refused a peer that expects a different node at this address: check ip and messaging_port in its configuration",
-			fmt.Sprintf("this node is %q, but %q expects %q", t.cfg.Name, h.From, h.To)}
+		return &rejection{cause: "refused a peer that expects a different node at this address",
+			detail: fmt.Sprintf("this node is %q, but %q expects %q", t.cfg.Name, h.From, h.To),
+			next:   remedy.Either(remedy.Do("check ip and messaging_port in its configuration"), remedy.Do("check the peer URLs in its --initial-cluster"))}
 	}
 	if h.From == t.cfg.Name || h.From == "" {
 		return t.rejectUnknown(h)
@@ -279,7 +283,7 @@ func (t *Transport) rejectForeign(conn net.Conn, first [4]byte, err error) *reje
 	what := handshake.ForeignProtocol(first)
 	if what == "" {
 		t.stats.badHandshake.Add(1)
-		return &rejection{"refused a connection to the messaging port: invalid handshake", err.Error()}
+		return &rejection{cause: "refused a connection to the messaging port: invalid handshake", detail: err.Error()}
 	}
 	if what == "HTTP" && t.answerProbe(conn, first) {
 		return &rejection{}
@@ -287,7 +291,8 @@ func (t *Transport) rejectForeign(conn net.Conn, first [4]byte, err error) *reje
 	t.stats.foreign.Add(1)
 	if what == "TLS" {
 		_, _ = io.WriteString(conn, certs.PlaintextResponse) // the hint is best effort
-		return &rejection{"refused a connection to the messaging port: " + guard.Cause(certs.PeerUsesTLS.String()), "Next: " + certs.PeerUsesTLS.Next()}
+		return &rejection{cause: "refused a connection to the messaging port: " + guard.Cause(certs.PeerUsesTLS.String()),
+			detail: "the connection began with a TLS handshake", next: certs.PeerUsesTLS.Next()}
 	}
 	if what == "HTTP" {
 		const hint = "this is the messaging port of an Arakoon node; clients use its client_port"
@@ -295,8 +300,8 @@ func (t *Transport) rejectForeign(conn net.Conn, first [4]byte, err error) *reje
 			len(hint)+1, hint)
 	}
 	// HTTP or the Arakoon client protocol
-	return &rejection{"refused a connection to the messaging port: the client uses " + guard.Cause(what),
-		fmt.Sprintf("this port is only for nodes, and clients must use port %d. A member of etcd cannot be a peer",
+	return &rejection{cause: "refused a connection to the messaging port: the client uses " + guard.Cause(what),
+		detail: fmt.Sprintf("this port is only for nodes, and clients must use port %d. A member of etcd cannot be a peer",
 			t.cfg.Nodes[t.self].ClientPort)}
 }
 

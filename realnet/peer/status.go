@@ -168,11 +168,11 @@ func (p *Peer) LastRefusal() *Refusal {
 
 // TLSTrouble returns a warning for operators if a TLS misconfiguration is preventing connections to
 // the peer, and "" otherwise.
-func (p *Peer) TLSTrouble() string {
+func (p *Peer) TLSTrouble() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.tlsError == nil || time.Since(p.tlsErrorAt) > refusalLasts || !p.expected.Load() {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("no connection to %s: %v", p.name, p.tlsError)
+	return fmt.Errorf("no connection to %s: %w", p.name, p.tlsError)
 }

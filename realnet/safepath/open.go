@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/openvstorage/arakoon-go/core/remedy"
 )
 
 // Owner is the user for whom the caller creates files. Its methods also accept that user's entries in
@@ -73,11 +75,12 @@ func (o *Owner) accept(dir *os.File, path string, entry *unix.Stat_t) error {
 	case err != nil:
 		return err
 	case parent.Mode()&0o002 != 0 && !trusted(entry.Uid) && (o == nil || o.UID != int(entry.Uid)):
-		return fmt.Errorf("%w, and any user could have created it. Next: choose another path, "+
-			"or run the command as that user", errOtherOwner(path, entry.Uid))
+		return remedy.Wrap(fmt.Errorf("%w, and any user could have created it", errOtherOwner(path, entry.Uid)),
+			remedy.Do("choose another path, or run the command as that user"))
 	case entry.Mode&unix.S_IFMT == unix.S_IFLNK:
-		return fmt.Errorf("%w: %s is a symbolic link that another user owns or can replace. "+
-			"Next: if the link is intended, specify its target instead. Otherwise remove it", ErrUntrusted, path)
+		return remedy.Wrap(fmt.Errorf("%w: %s is a symbolic link that another user owns or can replace",
+			ErrUntrusted, path),
+			remedy.Do("if the link is intended, specify its target instead. Otherwise remove it"))
 	}
 	return nil
 }

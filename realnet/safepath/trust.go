@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/openvstorage/arakoon-go/core/remedy"
 )
 
 // ErrUntrusted is wrapped by the errors about a path that another user controls.
@@ -40,8 +42,8 @@ func CheckForRoot(dir string) error {
 	}
 	err := Check(dir)
 	if errors.Is(err, ErrUntrusted) {
-		return fmt.Errorf("root must not write to %s: %w. Next: run the command as the owner of the data, "+
-			"or use a directory that only root can change", dir, err)
+		return remedy.Wrap(fmt.Errorf("root must not write to %s: %w", dir, err),
+			remedy.Do("run the command as the owner of the data, or use a directory that only root can change"))
 	}
 	return err
 }

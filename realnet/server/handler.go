@@ -2,6 +2,7 @@ package server
 
 import (
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/remedy"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/realnet/server/native"
@@ -18,7 +19,7 @@ func (h handler) BeforeFlush(now core.Time) { h.sampleStore(now) }
 // get their advice.
 func (h handler) Respond(responses []replica.Response) {
 	for i := range responses {
-		responses[i].Err = advice.Explain(responses[i].Err)
+		responses[i].Err = remedy.Adapt(advice.Explain(responses[i].Err), h.cfg.EtcdFlags)
 		if callback, ok := responses[i].Tag.(func(replica.Response)); ok {
 			callback(responses[i])
 		}

@@ -108,7 +108,7 @@ func TestPeers_ANodeIsRefusedUntilItIsAddedAndForgottenWhenItIsRemoved(t *testin
 	t.Parallel()
 	tr := bootstrappedTrio(t, 2, nil)
 	added := tr.machine("a", nil, 1) // its seats differ from those of all other nodes
-	tr.voteSays(added, "n1 does not recognize a as a member. Next, if this node is new to the cluster: arakoon member add a")
+	tr.voteSays(added, "n1 does not recognize a as a member. Next: if this node is new to the cluster, run arakoon member add a")
 	require.Contains(t, tr.servers[added].admin.StatusPage(false).Waiting, "arakoon member add a")
 	require.Nil(t, tr.servers[1].peers.Peer("a"))
 	tr.insist(core.MemberOpAddLearner, added, "")

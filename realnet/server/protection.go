@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/remedy"
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/address"
@@ -86,7 +88,7 @@ type protection struct {
 // cached because computing it involves verifying signatures.
 type certificateState struct {
 	clusterinfo.Certificate
-	problems []string
+	problems []error
 }
 
 // openProtection loads the node's certificate, if one is configured.
@@ -380,37 +382,49 @@ func (p *protection) inspect(files *certs.Files, paths certs.Paths) *certificate
 	}
 	st.DaysLeft = certs.DaysLeft(st.Expires)
 	if err := b.Check(p.requiredName()); err != nil && files == p.dialing && !p.cfg.TLS.unverifiedPeers() {
-		st.problems = append(st.problems, fmt.Sprintf("other nodes and clients will refuse this node's certificate: %v", err))
+		st.problems = append(st.problems, fmt.Errorf("other nodes and clients will refuse this node's certificate: %w", err))
 	} else if b.NeedsRenewal() {
-		st.problems = append(st.problems, fmt.Sprintf("the certificate expires in %d days, on %s. Next: arakoon tls renew", st.DaysLeft, st.Expires.Format(time.DateOnly)))
+		st.problems = append(st.problems, remedy.Wrap(
+			fmt.Errorf("the certificate expires in %d days, on %s", st.DaysLeft, st.Expires.Format(time.DateOnly)), certs.Renew))
 	}
 	if n := p.cfg.Nodes.Find(p.cfg.Name); n != nil && p.cfg.TLS.Service && files == p.service {
 		if err := certs.CheckHosts(b.Certificate.Leaf, n.VerifiedHosts); err != nil {
-			st.problems = append(st.problems, err.Error())
+			st.problems = append(st.problems, err)
 		}
 	}
 	if ignored != nil {
-		st.problems = append(st.problems, fmt.Sprintf("the TLS files have changed but cannot be used, so the previous ones stay in use: %v", ignored))
+		st.problems = append(st.problems, fmt.Errorf("the TLS files have changed but cannot be used, so the previous ones stay in use: %w", ignored))
 	}
 	if err := paths.CheckKeyMode(); err != nil {
-		st.problems = append(st.problems, err.Error())
+		st.problems = append(st.problems, err)
 	}
 	return st
 }
 
 // These warnings describe the ways in which a node can be unprotected.
 const (
-	warnPlaintext          = "TLS is disabled: anyone with network access can read all traffic, connect without authentication, and impersonate a node. Next: arakoon tls init, then restart the nodes"
-	warnPlaintextClients   = "clients use plaintext: anyone with access to the client port can read its traffic and connect without authentication. Next: tls_service = true"
 	warnPlaintextPeers     = "peers use plaintext: anyone with access to the peer URLs can read all data and impersonate a node. Next: use https for the peer URLs"
 	warnUnverifiedPeers    = "peers are not authenticated, because they sign their own certificates: anyone with access to the peer URLs can read all data and impersonate a node. Next: replace --peer-auto-tls by certificates of a CA"
 	warnPlaintextURL       = "a client URL uses http: anyone with access to it can read its traffic and connect without a certificate. Next: use https, or a loopback address"
 	warnTLSOptional        = "tls_optional is on: plaintext connections are accepted, even from nodes. Next, once no plaintext connections remain: remove that option"
 	warnPlaintextPasswords = "passwords are accepted without TLS: anyone who can observe the network can read them, and the tokens that replace them. Next: enable TLS, then set new passwords"
-	warnNoUsers            = "the cluster has no users: anyone who connects can read, write and administer it. Next: connect with a client certificate and run arakoon user add NAME, with the name in that certificate"
 	warnNotEnforced        = "the cluster has users, but access control is off: every client that can connect can read, " +
 		"write and administer it. Next: give the user root the role root, and run etcdctl auth enable"
 	warnNoUsersWithTLS = "the cluster has no users: anyone with a certificate can read, write and administer it. Next: arakoon user add NAME, with the name in your own certificate"
+)
+
+// These warnings have a step that depends on how the node was started.
+var (
+	warnPlaintext = remedy.Message{
+		Problem: "TLS is disabled: anyone with network access can read all traffic, connect without authentication, and impersonate a node",
+		Next:    remedy.Either(remedy.Do("%s, then restart the nodes", advice.EnableTLS), advice.EnableTLS)}
+	warnPlaintextClients = remedy.Message{
+		Problem: "clients use plaintext: anyone with access to the client port can read its traffic and connect without authentication",
+		Next:    advice.Option("tls_service = true", "use https for the client URLs")}
+	warnNoUsers = remedy.Message{
+		Problem: "the cluster has no users: anyone who connects can read, write and administer it",
+		Next: advice.Option("connect with a client certificate and run arakoon user add NAME, with the name in that certificate",
+			"run arakoon user add NAME, with a client certificate of that name over https, or else with --token-file")}
 )
 
 // unencrypted returns a warning if the node allows plaintext client or peer traffic, and ""
@@ -418,7 +432,7 @@ const (
 func (p *protection) unencrypted() string {
 	switch t := &p.cfg.TLS; {
 	case p.files == nil && !t.Service:
-		return warnPlaintext
+		return warnPlaintext.For(p.cfg.EtcdFlags)
 	case p.files == nil:
 		return warnPlaintextPeers
 	case t.unverifiedPeers():
@@ -426,7 +440,7 @@ func (p *protection) unencrypted() string {
 	case t.Optional:
 		return warnTLSOptional
 	case !t.Service:
-		return warnPlaintextClients
+		return warnPlaintextClients.For(p.cfg.EtcdFlags)
 	}
 	return ""
 }
@@ -451,7 +465,7 @@ func (p *protection) whileOpen(policy *auth.Policy) string {
 	case t.ValidateService && !t.Optional && len(t.Plaintext) == 0:
 		return warnNoUsersWithTLS
 	default:
-		return warnNoUsers
+		return warnNoUsers.For(p.cfg.EtcdFlags)
 	}
 }
 
@@ -473,7 +487,9 @@ func (p *protection) describe(policy *auth.Policy, pending bool) clusterinfo.Pro
 	}
 	if st := p.certificate.Load(); st != nil {
 		d.Certificate = &st.Certificate
-		d.Warnings = append(d.Warnings, st.problems...)
+		for _, problem := range st.problems {
+			d.Warn(problem, p.cfg.EtcdFlags)
+		}
 	}
 	for _, used := range p.usedCertificates() {
 		d.UsedCertificates = append(d.UsedCertificates, used.Digest)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/remedy"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
@@ -17,6 +18,7 @@ import (
 // expiring certificate is repeated daily, because its text includes the number of days left.
 type protectionLog struct {
 	log         *slog.Logger
+	etcdFlags   bool
 	certificate certificateState
 	open        bool // true if the cluster was last logged as having no access control
 	exposed     bool // true if the node was last logged as accepting passwords without TLS
@@ -26,7 +28,7 @@ type protectionLog struct {
 // runs on its own goroutine because reading a file may block indefinitely.
 func (s *Server) watchProtection() {
 	p := s.protection
-	l := protectionLog{log: s.cfg.Log.With("node", s.cfg.Name)}
+	l := protectionLog{log: s.cfg.Log.With("node", s.cfg.Name), etcdFlags: s.cfg.EtcdFlags}
 	if text := p.unencrypted(); text != "" {
 		l.log.Warn(text)
 	}
@@ -83,9 +85,9 @@ func (l *protectionLog) noteCertificate(st *certificateState) {
 	if !reflect.DeepEqual(was.Certificate, st.Certificate) {
 		l.log.Info("certificate in use", "days_left", st.DaysLeft, "expires", st.Expires.Format(time.DateOnly), "issuer", st.Issuer, "trusted", st.Trusts)
 	}
-	for _, text := range st.problems {
-		if !slices.Contains(was.problems, text) {
-			l.log.Warn(text)
+	for _, problem := range st.problems {
+		if !slices.ContainsFunc(was.problems, func(old error) bool { return old.Error() == problem.Error() }) {
+			l.log.Warn(remedy.Adapt(problem, l.etcdFlags).Error())
 		}
 	}
 	l.certificate = *st

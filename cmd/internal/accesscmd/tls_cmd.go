@@ -18,6 +18,8 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/internal/setupcmd"
 	"github.com/openvstorage/arakoon-go/cmd/internal/term"
 	"github.com/openvstorage/arakoon-go/cmd/internal/tlssetup"
+	"github.com/openvstorage/arakoon-go/core/remedy"
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/certs/authority"
 	"github.com/openvstorage/arakoon-go/realnet/client"
@@ -91,7 +93,7 @@ func tlsInit(ctx context.Context, a *term.App, o tlssetup.Options) error {
 		return err
 	}
 	if cfg.File == "" {
-		return term.UsageErrorf("tls init edits the configuration file: pass --config FILE")
+		return remedy.Wrap(term.UsageErrorf("tls init edits the configuration file"), advice.PassFile)
 	}
 	o.Running = o.Running || len(members.RunSurvey(ctx, cfg).Protections()) > 0
 	ca, err := tlssetup.Init(cfg, o)
@@ -116,7 +118,7 @@ func authorityDir(a *term.App) (cfg *config.Config, dir string, err error) {
 		return nil, "", err
 	}
 	if cfg.TLS.CA == "" {
-		return nil, "", errors.New("the configuration has no tls_ca_cert. Next: run arakoon tls init to enable TLS")
+		return nil, "", errNoTLS
 	}
 	dir, err = filepath.Abs(filepath.Dir(cfg.TLS.CA))
 	return cfg, dir, err

@@ -17,9 +17,14 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/internal/connect"
 	"github.com/openvstorage/arakoon-go/cmd/internal/members"
 	"github.com/openvstorage/arakoon-go/cmd/internal/term"
+	"github.com/openvstorage/arakoon-go/core/remedy"
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
+
+var errNoTLS = remedy.Wrap(errors.New("the configuration has no tls_ca_cert, so TLS is disabled"),
+	remedy.Either(advice.EnableTLS, remedy.Do("pass --tls-ca-cert if the members use https, or else %s", advice.EnableTLS)))
 
 func tlsShowCommand(a *term.App) *cobra.Command {
 	return &cobra.Command{
@@ -49,7 +54,7 @@ func tlsShow(ctx context.Context, a *term.App, files []string) error {
 			return err
 		}
 		if cfg.TLS.CA == "" {
-			return errors.New("the configuration has no tls_ca_cert, so TLS is disabled. Next: arakoon tls init")
+			return errNoTLS
 		}
 		files = certificateFiles(cfg)
 		survey := members.RunSurvey(ctx, cfg)

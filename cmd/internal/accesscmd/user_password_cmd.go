@@ -14,7 +14,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
-const warnPlaintextSecrets = "clients use plaintext: anyone who can observe the network can read passwords and tokens, and use them. Next: arakoon tls init"
+const warnPlaintextSecrets = "clients use plaintext: anyone who can observe the network can read passwords and tokens, and use them. " +
+	"Next: arakoon tls init, or use https URLs if the members have etcd's flags"
 
 func userPasswordCommand(a *term.App) *cobra.Command {
 	var remove bool

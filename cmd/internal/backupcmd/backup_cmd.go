@@ -18,6 +18,8 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/internal/datafile"
 	"github.com/openvstorage/arakoon-go/cmd/internal/term"
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/remedy"
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/kvstore/archive"
 	"github.com/openvstorage/arakoon-go/realnet/bucket"
 	"github.com/openvstorage/arakoon-go/realnet/config"
@@ -179,7 +181,7 @@ func configWithDestination(ctx context.Context, a *term.App) (*config.Config, er
 		}
 	}
 	if err != nil || cfg.BackupDestination == "" {
-		return nil, term.UsageErrorf(problem + ", or set backup_destination in the configuration file")
+		return nil, remedy.Wrap(term.UsageErrorf(problem), remedy.Do("to turn on continuous backup, %s", advice.SetDestination))
 	}
 	return cfg, nil
 }

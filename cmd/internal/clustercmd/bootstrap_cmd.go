@@ -13,6 +13,8 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/internal/connect"
 	"github.com/openvstorage/arakoon-go/cmd/internal/term"
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/remedy"
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/kvstore/archive"
 	"github.com/openvstorage/arakoon-go/realnet/bucket"
 	"github.com/openvstorage/arakoon-go/realnet/client"
@@ -50,7 +52,9 @@ var (
 // confirm returns an error.
 func bootstrap(ctx context.Context, a *term.App, c *client.Client, cfg *config.Config, confirm func() error) error {
 	if cfg.File == "" || connect.ConfigPath(a) == "" {
-		return term.UsageErrorf("cluster bootstrap must know all voters: pass the nodes' configuration file with --config")
+		return remedy.Wrap(term.UsageErrorf("cluster bootstrap must know all voters"), advice.Option(
+			"pass the nodes' configuration file with --config",
+			"members with --initial-cluster-state new need no command, because they bootstrap once all of them run"))
 	}
 	// The nodes' configuration file specifies which of them are learners.
 	nodes, _, err := connect.LoadNodes(a, connect.ConfigPath(a))

@@ -17,6 +17,8 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/internal/members"
 	"github.com/openvstorage/arakoon-go/cmd/internal/term"
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/remedy"
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
@@ -263,8 +265,8 @@ func membershipConfig(
 		given.File = a.Flags.Config
 	}
 	if given.File == "" {
-		return nil, nil, term.UsageErrorf(
-			"a new node must have a section in the configuration file: pass --config FILE instead of --endpoints")
+		return nil, nil, remedy.Wrap(term.UsageErrorf("a new node must have a section in the configuration file"),
+			remedy.Either(remedy.Do("pass --config FILE instead of --endpoints"), remedy.Do("run %s", advice.AddMember("NAME"))))
 	}
 	if file, err = connect.WithNodeOptions(&given); err != nil {
 		return nil, nil, err

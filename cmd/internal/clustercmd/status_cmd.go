@@ -41,6 +41,10 @@ above 100,000 keys or 64 MiB. SIZE is an estimate that includes history.
 With NODE, show the log positions, background jobs, address, version, response time and
 readiness checks of the named nodes. Exit with status 5 unless all of them are ready.
 
+--output json lists each problem under "findings", with its next step as text in "next"
+and with the commands of that step in "commands". A word in capitals stands for a value
+that you must supply. Read the text first, because the commands may be alternatives.
+
 --output ini prints a configuration file. The members, their addresses and
 cluster_incarnation come from the cluster, and all other settings from --config.
 

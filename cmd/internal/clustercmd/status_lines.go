@@ -37,7 +37,7 @@ func printLines(a *term.App, format string, lines []string) error {
 
 // verdictLines returns the lines above the table.
 func verdictLines(v diagnosis.Verdict) []string {
-	first := strings.Replace(v.Findings[0].String(), " Next: ", "\nNext: ", 1)
+	first := v.Findings[0].Format("\n")
 	if v.Findings[0].Severity != diagnosis.Healthy {
 		first = fmt.Sprintf("The cluster is %s. %s", v.State, first)
 	}
@@ -46,7 +46,7 @@ func verdictLines(v diagnosis.Verdict) []string {
 
 func findingLines(findings []diagnosis.Finding) (lines []string) {
 	for _, f := range findings {
-		lines = append(lines, f.Severity.String()+": "+strings.Replace(f.String(), " Next: ", "\n  Next: ", 1))
+		lines = append(lines, f.Severity.String()+": "+f.Format("\n  "))
 	}
 	return lines
 }

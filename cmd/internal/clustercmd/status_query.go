@@ -108,6 +108,7 @@ func diagnose(all []nodeStatus) *diagnosis.Cluster {
 	for i, s := range all {
 		reports[i] = diagnosis.Report{Member: clusterinfo.Member{Name: s.page.Name}, Response: s.report}
 		if s.err != nil {
+			reports[i].Err = s.err
 			reports[i].Failure = term.ErrorText(s.err)
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/cmd/internal/term"
+	"github.com/openvstorage/arakoon-go/core/remedy"
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/realnet/address"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
@@ -219,8 +220,8 @@ func (l *login) authenticate(ctx context.Context, address, localToken string) (t
 	case err != nil:
 		return "", fmt.Errorf("%s is not an etcd port that admits this client (%s)", address, response.Status)
 	case strings.Contains(result.Message, "authentication failed"):
-		return "", fmt.Errorf("--user: %w: the name %s or its password is wrong. Next: correct it, "+
-			"or have an admin set the password", client.ErrDenied, name)
+		return "", remedy.Wrap(fmt.Errorf("--user: %w: the name %s or its password is wrong", client.ErrDenied, name),
+			remedy.Do("correct it, or have an admin set the password"))
 	case result.Token == "" && !strings.Contains(result.Message, "authentication is not enabled"):
 		return "", fmt.Errorf("%s: %s", address, result.Message)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/internal/systemd"
 	"github.com/openvstorage/arakoon-go/cmd/internal/term"
 	"github.com/openvstorage/arakoon-go/core/disk"
+	"github.com/openvstorage/arakoon-go/core/remedy"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/core/tlog"
 	"github.com/openvstorage/arakoon-go/kvstore/recovery"
@@ -222,11 +223,12 @@ func explainConversion(err error, dir string, home disk.Disk) error {
 	case begun:
 		state = "etcd can still start on the directory"
 	}
-	cause, next, _ := strings.Cut(err.Error(), ". Next: ")
-	if next == "" || strings.Contains(next, "arakoon restore") {
-		next = "correct the cause, and start the node again"
+	failure := remedy.Split(err)
+	// The conversion uses a restore, which it repeats by itself at the next start.
+	if failure.Next.IsZero() || slices.Contains(failure.Next.File.Commands, "arakoon restore") {
+		failure.Next = remedy.Do("correct the cause, and start the node again")
 	}
-	return fmt.Errorf("cannot convert etcd's data in %s: %s. %s. Next: %s", dir, cause, state, next)
+	return remedy.Wrap(fmt.Errorf("cannot convert etcd's data in %s: %s. %s", dir, failure.Problem, state), failure.Next)
 }
 
 func (s *settings) lockOutEtcd(log *slog.Logger) error {

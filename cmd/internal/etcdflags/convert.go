@@ -14,6 +14,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/internal/datafile"
 	"github.com/openvstorage/arakoon-go/cmd/internal/term"
 	"github.com/openvstorage/arakoon-go/core/disk"
+	"github.com/openvstorage/arakoon-go/core/remedy"
 	"github.com/openvstorage/arakoon-go/kvstore/recovery"
 	"github.com/openvstorage/arakoon-go/realnet/address"
 	"github.com/openvstorage/arakoon-go/realnet/config"
@@ -55,8 +56,9 @@ func (c *conversion) run(ctx context.Context) error {
 		path = filepath.Join(s.dataDir(), recovery.EtcdDir)
 	}
 	if target, err := os.Readlink(path); err == nil && !c.disabled {
-		return fmt.Errorf("%s is a link to %s, and the converted data would not be on that volume. Next: pass a "+
-			"--data-dir on that volume that contains the directory under the name member", path, target)
+		return remedy.Wrap(fmt.Errorf("%s is a link to %s, and the converted data would not be on that volume",
+			path, target),
+			remedy.Do("pass a --data-dir on that volume that contains the directory under the name member"))
 	}
 	progress := func(step recovery.Step, _, _ int64) error {
 		c.reportStep(stepNames[step])

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/cmd/internal/backupcmd"
+	"github.com/openvstorage/arakoon-go/core/remedy"
 	"github.com/openvstorage/arakoon-go/kvstore/recovery"
 	"github.com/openvstorage/arakoon-go/realnet/address"
 	"github.com/openvstorage/arakoon-go/realnet/config"
@@ -24,7 +25,8 @@ func (s *settings) readEtcdDir(
 	walDir := cmp.Or(s.walDir(), filepath.Join(path, "wal"))
 	wal, err := etcdsnapshot.ReadWAL(os.DirFS(walDir))
 	if err != nil {
-		return o, fmt.Errorf("cannot read etcd's log in %s: %w. Next: check --wal-dir. Otherwise %s", walDir, err, repairEtcd)
+		return o, remedy.Wrap(fmt.Errorf("cannot read etcd's log in %s: %w", walDir, err),
+			remedy.Do("check --wal-dir. Otherwise %s", repairEtcd))
 	}
 	if _, _, err := db.Check(progress); err != nil {
 		return o, err
@@ -34,16 +36,16 @@ func (s *settings) readEtcdDir(
 	neverLed := wal.Term <= 1 // the first election leads to term 2
 	switch {
 	case slices.Contains(contents.Alarms.First, etcdsnapshot.AlarmCorrupt):
-		return o, errors.New("etcd has raised the alarm CORRUPT, so the data of its members differ. " +
-			"Next: start etcd, replace the corrupt member, and disarm the alarm")
+		return o, remedy.Wrap(errors.New("etcd has raised the alarm CORRUPT, so the data of its members differ"),
+			remedy.Do("start etcd, replace the corrupt member, and disarm the alarm"))
 	case neverLed && wal.Last != uint64(len(contents.Members)):
 		// The log of such a directory has one entry for each member. etcd 3.4 leaves the members of the snapshot in the
 		// database, so this member could mistake itself for the only one.
-		return o, errors.New("etcd's log and database list different members. " +
-			"Next: restore the snapshot with etcdutl 3.5 or later. Otherwise " + recovery.RestartEtcd)
+		return o, remedy.Wrap(errors.New("etcd's log and database list different members"),
+			remedy.Do("restore the snapshot with etcdutl 3.5 or later. Otherwise %s", recovery.RestartEtcd))
 	case self < 0:
-		return o, fmt.Errorf("etcd's database does not list this member, %x. Next: if it was removed, move the directory "+
-			"to a safe place. Otherwise %s", wal.Member, recovery.RestartEtcd)
+		return o, remedy.Wrap(fmt.Errorf("etcd's database does not list this member, %x", wal.Member),
+			remedy.Do("if it was removed, move the directory to a safe place. Otherwise %s", recovery.RestartEtcd))
 	}
 	o = recovery.Offer{
 		ID: wal.Member, Learner: contents.Members[self].Learner, Cluster: fmt.Sprint(wal.Cluster, contents.Members),
@@ -67,12 +69,14 @@ func (s *settings) useMembers(cfg *config.Config, members []etcdsnapshot.Member,
 	names := map[string]bool{}
 	for i, m := range members {
 		if m.Name == "" {
-			s.err = cmp.Or(s.err, fmt.Errorf("etcd's database has no name for member %x. Either etcd is older than 3.5.20 "+
-				"and has not stored it, or the member has never started. Next: update etcd to its latest patch release, and "+
-				"start it once on all members. Remove the member only if etcdctl member list then shows it as unstarted", m.ID))
+			s.err = cmp.Or(s.err, remedy.Wrap(fmt.Errorf("etcd's database has no name for member %x. Either etcd "+
+				"is older than 3.5.20 and has not stored it, or the member has never started", m.ID),
+				remedy.Do("update etcd to its latest patch release, and start it once on all members. Remove the "+
+					"member only if etcdctl member list then shows it as unstarted")))
 		} else if names[m.Name] || !address.ValidNodeName(m.Name) {
-			s.err = cmp.Or(s.err, fmt.Errorf("the name %q of etcd's member %x is not valid and unique. "+
-				"Next: start etcd, and restart that member with another --name. %s", m.Name, m.ID, nameRule))
+			s.err = cmp.Or(s.err, remedy.Wrap(fmt.Errorf("the name %q of etcd's member %x is not valid and unique",
+				m.Name, m.ID),
+				remedy.Do("start etcd, and restart that member with another --name. %s", nameRule)))
 		}
 		names[m.Name] = true
 		n := config.Node{Name: m.Name, Learner: m.Learner}
@@ -90,8 +94,9 @@ func (s *settings) useMembers(cfg *config.Config, members []etcdsnapshot.Member,
 		inData := address.Address{IPs: n.IPs, MessagingPort: n.MessagingPort}
 		own.IPs = n.IPs // the spelling by which the other members know this one
 		if own.Name != n.Name || !address.SameResolvedEndpoint(inFlags.String(), inData.String()) {
-			s.err = cmp.Or(s.err, fmt.Errorf("the flags give this member another name or peer URL than etcd's data. "+
-				"Next: pass --name %q --initial-advertise-peer-urls %q", m.Name, strings.Join(m.PeerURLs, ",")))
+			s.err = cmp.Or(s.err, remedy.Wrap(errors.New("the flags give this member another name or peer URL "+
+				"than etcd's data"),
+				remedy.Do("pass --name %q --initial-advertise-peer-urls %q", m.Name, strings.Join(m.PeerURLs, ","))))
 		}
 	}
 	s.completeMembers(cfg)

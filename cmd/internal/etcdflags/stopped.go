@@ -98,7 +98,6 @@ func (m Stopped) translate(environ []string) (*settings, *config.Config, error) 
 	if err != nil {
 		return nil, nil, term.WithExitCode(term.ExitConfig, err)
 	}
-	cfg.File = "the configuration from etcd's flags" // for messages
 	return s, cfg, nil
 }
 

@@ -51,7 +51,7 @@ func (s *settings) translate(m machine) (*config.Config, error) {
 	lease := s.number("election-timeout", config.RangeOf("lease_period_ms"))
 	quota := s.quota()
 	cfg := &config.Config{
-		File:      "FILE", // a placeholder, which advice.ForEtcdFlags replaces
+		File:      "the configuration from etcd's flags", // for messages
 		ClusterID: s.get("initial-cluster-token"),
 		Settings: config.Settings{
 			ExplicitBootstrap: choose(s, "initial-cluster-state", map[string]bool{"new": false, "existing": true}),

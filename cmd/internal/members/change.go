@@ -13,6 +13,8 @@ import (
 
 	"github.com/openvstorage/arakoon-go/cmd/internal/adminclient"
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/remedy"
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/config"
@@ -181,7 +183,7 @@ func checkIsMember(o *core.MemberRequest, ms *clusterinfo.Membership) error {
 	case o.Op == core.MemberOpRemove && ms.Find(name) == nil:
 		return rejection(name + " is not a member. Next: arakoon status")
 	case o.Op == core.MemberOpPromote && ms.Find(name) == nil:
-		return rejection(name + " is not a member. Next: arakoon member add " + name)
+		return remedy.Wrap(rejection(name+" is not a member"), advice.AddMember(name))
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
 
@@ -90,7 +91,8 @@ func Outcome(o *core.MemberRequest, was, is *clusterinfo.Membership) []string {
 			onlyIn(is, was, "%s now has a voter: updates wait for this datacentre"))
 	}
 	if o.Op == core.MemberOpRemove && is.Voters < min(was.Voters, 3) {
-		lines = append(lines, "with fewer than three voters, any failure stops the cluster, and a lost disk stops it permanently. Next: arakoon member add")
+		lines = append(lines, "with fewer than three voters, any failure stops the cluster, and a lost disk stops it permanently. "+
+			"Next: "+advice.Option("arakoon member add", "etcdctl member add").For(is.Members[0].UsesEtcdFlags()).Text)
 	}
 	if off != "" && is.Find(off) == nil {
 		lines = append(lines, off+" may be switched off")

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/realnet/address"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/client"
@@ -279,7 +280,7 @@ func (s *Survey) Warnings() (all []string) {
 	for _, name := range s.names() {
 		if m := s.responses[name].membership; s.isOurCluster(m) && m.File.MayBootstrap {
 			all = append(all, fmt.Sprintf("%s was started with a configuration that would let it bootstrap a second cluster if its directories were empty. "+
-				"Next: set cluster_incarnation = %s in its [global] section", name, m.Cluster))
+				"Next: %s", name, advice.PinCluster(m.Cluster).For(m.Members[0].UsesEtcdFlags()).Text))
 		}
 	}
 	return all

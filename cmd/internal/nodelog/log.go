@@ -9,7 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/openvstorage/arakoon-go/kvstore/advice"
+	"github.com/openvstorage/arakoon-go/core/remedy"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
@@ -105,10 +105,15 @@ func logAttr(groups []string, at slog.Attr) slog.Attr {
 	return at
 }
 
-// etcdFlagsAttr is like logAttr, and also adapts advice to a node that was started with etcd's flags.
+// etcdFlagsAttr is like logAttr, and also selects the next steps for a node that was started with etcd's flags.
 func etcdFlagsAttr(groups []string, at slog.Attr) slog.Attr {
-	if at.Key == slog.MessageKey || at.Key == "reason" || at.Key == "next" {
-		return slog.String(at.Key, advice.ForEtcdFlags(at.Value.String()))
+	switch value := at.Value.Any().(type) {
+	case remedy.Step:
+		return slog.String(at.Key, value.Flags.Text)
+	case remedy.Message:
+		return slog.String(at.Key, value.For(true))
+	case error:
+		return slog.Any(at.Key, remedy.Adapt(value, true))
 	}
 	return logAttr(groups, at)
 }

@@ -22,7 +22,9 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/internal/serve"
 	"github.com/openvstorage/arakoon-go/cmd/internal/term"
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/remedy"
 	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/kvstore/archive"
 	"github.com/openvstorage/arakoon-go/kvstore/recovery"
 	"github.com/openvstorage/arakoon-go/realnet/config"
@@ -210,8 +212,8 @@ func (r *restoreRun) checkUserFlags() error {
 	case r.flags.admin != "" && r.flags.noUsers:
 		return term.UsageErrorf("--admin and --no-users cannot be used together")
 	case r.flags.admin != "" && !r.identifiesClients():
-		return term.UsageErrorf("--admin would lock every client out, because %s does not use TLS on the client port. "+
-			"Next: enable TLS first (arakoon tls init), or restore without users", r.cfg.File)
+		return term.UsageErrorf("--admin would lock every client out, because the nodes do not use TLS on the client port. "+
+			"Next: enable TLS first (%s), or restore without users", advice.EnableTLS.For(r.node.EtcdFlags).Text)
 	}
 	return nil
 }
@@ -252,7 +254,7 @@ func (r *restoreRun) consultDestination(ctx context.Context) (release func()) {
 	}
 	destination, err := backupcmd.OpenSource(ctx, r.app, location)
 	if err != nil {
-		cause, _, _ := strings.Cut(err.Error(), ". Next: ")
+		cause := remedy.Split(err).Problem
 		r.destinationWarning = fmt.Sprintf("backup_destination cannot be read (%s), %s", cause, consequence)
 		return func() {}
 	}

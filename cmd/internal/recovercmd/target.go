@@ -11,6 +11,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/internal/connect"
 	"github.com/openvstorage/arakoon-go/cmd/internal/etcdflags"
 	"github.com/openvstorage/arakoon-go/cmd/internal/term"
+	"github.com/openvstorage/arakoon-go/core/remedy"
 	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
@@ -84,8 +85,8 @@ func (t *target) words() (words []string) {
 // needs neither the client URL nor credentials, which are unknown here.
 func (t *target) aloneAdvice(n *config.Node) string {
 	if !n.EtcdFlags {
-		return advice.ServeAlone(n.Name)
+		return advice.ServeAlone(n.Name).String()
 	}
 	command := append([]string{"stop it if it is running, and run arakoon cluster recover --alone --yes"}, t.words()...)
-	return advice.ServeAloneWith(n.Name, strings.Join(command, " "))
+	return advice.ServeAloneWith(n.Name, remedy.Do("%s", strings.Join(command, " "))).String()
 }

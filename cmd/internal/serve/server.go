@@ -21,6 +21,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/internal/nodelog"
 	"github.com/openvstorage/arakoon-go/cmd/internal/systemd"
 	"github.com/openvstorage/arakoon-go/cmd/internal/term"
+	"github.com/openvstorage/arakoon-go/core/remedy"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/docs"
 	"github.com/openvstorage/arakoon-go/realnet/config"
@@ -210,7 +211,8 @@ func (r *runningNode) setServer(srv *server.Server) {
 // startFailed logs an error of starting or reopening the node, and adds the next step and the exit code.
 func (r *runningNode) startFailed(err error) error {
 	if e, ok := errors.AsType[*node.UnreadableError](err); ok {
-		err = fmt.Errorf("%w. %s", e.Damage, e.Advice(term.ShellWord(r.file.File)))
+		outlook := e.Advice(term.ShellWord(r.file.File))
+		err = remedy.Wrap(fmt.Errorf("%w. %s", e.Damage, outlook.Problem), outlook.Next)
 	}
 	err = startError(r.file, r.section, err)
 	r.log.Fatal("node failed to start", "reason", err)

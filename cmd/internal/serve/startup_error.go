@@ -16,9 +16,11 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/internal/term"
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
+	"github.com/openvstorage/arakoon-go/core/remedy"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/core/tlog"
 	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/kvstore/recovery"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 	"github.com/openvstorage/arakoon-go/realnet/config"
@@ -45,8 +47,7 @@ func NodeToRun(cfg *config.Config, name string) (n *config.Node, err error) {
 	}
 	err = CheckDirs(n)
 	if errors.Is(err, os.ErrNotExist) {
-		err = fmt.Errorf("%w. Next, if the disk was lost and the other nodes have a master: "+
-			"arakoon install %s.bundle --update --start", err, n.Name)
+		err = remedy.Wrap(err, remedy.Do("if the disk was lost and the other nodes have a master: %s", advice.AfterLostDisk(n.Name)))
 	}
 	return n, err
 }
@@ -210,7 +211,8 @@ func startError(cfg *config.Config, n *config.Node, err error) error {
 		return term.ExitErrorf(term.ExitConfig, "Could not get the required lock at %s, "+
 			"this node must already be running in another process: %w; stop that process first", n.TLogDir, err)
 	case errors.Is(err, server.ErrCertificate) && errors.Is(err, os.ErrNotExist):
-		return term.ExitErrorf(term.ExitConfig, "%w; copy the file from the machine on which arakoon tls created it", err)
+		return term.WithExitCode(term.ExitConfig, remedy.Wrap(err,
+			advice.Option("copy the file from the machine on which arakoon tls created it", "correct the path in the flag")))
 	case errors.Is(err, server.ErrCertificate):
 		return term.WithExitCode(term.ExitConfig, term.WithFileAdvice(err))
 	case errors.Is(err, replica.ErrConfiguration):

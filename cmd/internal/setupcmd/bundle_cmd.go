@@ -11,6 +11,8 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/internal/bundle"
 	"github.com/openvstorage/arakoon-go/cmd/internal/connect"
 	"github.com/openvstorage/arakoon-go/cmd/internal/term"
+	"github.com/openvstorage/arakoon-go/core/remedy"
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/realnet/certs/authority"
 )
 
@@ -67,8 +69,8 @@ func BundleSource(a *term.App) (*bundle.Source, error) {
 func requireAdminConfig(a *term.App) (string, error) {
 	path, err := connect.AdminConfigPath(a)
 	if err == nil && path == "" {
-		err = term.UsageErrorf("this command needs the administrator's configuration file: " +
-			"run it where arakoon init was run, install admin.bundle, or pass --config FILE")
+		err = remedy.Wrap(term.UsageErrorf("this command needs the administrator's configuration file"), remedy.Either(
+			remedy.Do("run it where arakoon init was run, install admin.bundle, or pass --config FILE"), advice.PassFile))
 	}
 	return path, err
 }

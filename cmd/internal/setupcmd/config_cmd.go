@@ -19,6 +19,8 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/internal/members"
 	"github.com/openvstorage/arakoon-go/cmd/internal/serve"
 	"github.com/openvstorage/arakoon-go/cmd/internal/term"
+	"github.com/openvstorage/arakoon-go/core/remedy"
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/kvstore/archive"
 	"github.com/openvstorage/arakoon-go/realnet/bucket"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
@@ -65,7 +67,7 @@ func configNode(ctx context.Context, a *term.App, args []string, perNode nodeFla
 		return err
 	}
 	if len(a.Flags.Endpoints) > 0 {
-		return term.UsageErrorf("config node edits the configuration file: pass --config FILE")
+		return remedy.Wrap(term.UsageErrorf("config node edits the configuration file"), advice.PassFile)
 	}
 	if a.Flags.Config, err = requireAdminConfig(a); err != nil {
 		return err
@@ -137,7 +139,8 @@ otherwise the exit code that "arakoon server" would return for this file.`,
 		RunE: func(_ *cobra.Command, args []string) error {
 			path := cmp.Or(strings.Join(args, ""), connect.ConfigPath(a))
 			if path == "" {
-				return term.UsageErrorf("no configuration file specified: run arakoon config check FILE")
+				return remedy.Wrap(term.UsageErrorf("no configuration file specified"), advice.Option("run arakoon config check FILE",
+					"there is no file to check, because a member checks its flags when it starts"))
 			}
 			return configCheck(a, path, node)
 		},

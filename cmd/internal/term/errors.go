@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/openvstorage/arakoon-go/kvstore/advice"
+	"github.com/openvstorage/arakoon-go/core/remedy"
 )
 
 // usageError reports invalid command-line arguments.
@@ -61,16 +61,17 @@ func (a *App) PrintError(err error, code int) {
 	if err == nil || errors.As(err, new(*SilentError)) {
 		return
 	}
+	err = remedy.Adapt(err, a.EtcdFlags)
 	report := ErrorReport{Code: exitName(code), ExitCode: code, Message: strings.TrimPrefix(ErrorText(err), "arakoon: "),
 		Next: NextStep(err)}
 	if errors.As(err, new(*usageError)) {
 		report.Next = "arakoon help, or arakoon help COMMAND"
 	}
-	if a.EtcdFlags {
-		report.Message = advice.ForEtcdFlags(report.Message)
-	} else if len(a.Endpoints()) > 0 {
-		report.Hint = advice.EtcdFlagsHint(report.Message)
-		report.Next = strings.Replace(report.Next, unreachableAdvice, unreachableEndpointsAdvice, 1)
+	if !a.EtcdFlags && len(a.Endpoints()) > 0 {
+		report.Hint = etcdFlagsHint(remedy.Split(err).Next)
+		if report.Next == unreachableAdvice {
+			report.Next = unreachableEndpointsAdvice
+		}
 	}
 	if hinted, ok := errors.AsType[*hintedError](err); ok {
 		report.Hint = hinted.hint
@@ -86,6 +87,15 @@ func (a *App) PrintError(err error, code int) {
 	if report.Next != "" {
 		fmt.Fprintln(a.Stderr, "  next: "+report.Next)
 	}
+}
+
+// etcdFlagsHint returns the other form of a step, for a command that does not know how the nodes were started.
+// It returns "" if both forms are equal.
+func etcdFlagsHint(step remedy.Step) string {
+	if step.Flags.Text == step.File.Text {
+		return ""
+	}
+	return "if the cluster was started with etcd's flags, " + step.Flags.Text
 }
 
 // ErrorReport is the JSON form of an error. The command-line reference documents its fields.

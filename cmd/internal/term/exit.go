@@ -4,12 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"strings"
+	"net/http"
 
 	"github.com/openvstorage/arakoon-go/cmd/internal/adminclient"
 	"github.com/openvstorage/arakoon-go/cmd/internal/members"
-	"github.com/openvstorage/arakoon-go/core/replica"
-	"github.com/openvstorage/arakoon-go/kvstore/advice"
+	"github.com/openvstorage/arakoon-go/core/remedy"
 	"github.com/openvstorage/arakoon-go/kvstore/archive"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/client"
@@ -102,32 +101,24 @@ const unreachableAdvice = "check that the nodes are running and that cluster_id,
 // unreachableEndpointsAdvice replaces unreachableAdvice for a command that uses no configuration file.
 const unreachableEndpointsAdvice = "check that the nodes are running and that --endpoints lists their client addresses"
 
-// isDiskFull reports whether the master rejected an update because its disk is full.
-//
-// The Arakoon protocol has no return code for this case, so isDiskFull matches the error message.
-// Use the result only to choose advice, because a node of another version may use a different
-// message.
-func isDiskFull(err error) bool {
-	return errors.Is(err, client.ErrLimit) && strings.Contains(err.Error(), replica.ErrDiskFull.Error())
-}
-
 // NextStep returns a suggested next step for err. It returns "" if there is no suggestion or the
 // error message already contains one.
 func NextStep(err error) string {
 	var call *client.Error
 	var mistake *certs.Error
+	var refused *adminclient.StatusError
+	hasStep := errors.As(err, new(remedy.Error))
 	switch {
 	case errors.Is(err, client.ErrOutcomeUnknown):
 		return "read the key to check whether the update was applied before you retry it"
-	case errors.Is(err, client.ErrDenied) && strings.Contains(err.Error(), "anonymous is not a known user"):
-		return "connect with a certificate (--tls-cert) or a password (--user), " +
-			"or on a cluster without TLS with an existing file that holds a user's token (--token-file)"
-	case errors.Is(err, client.ErrDenied) && !strings.Contains(err.Error(), "Next: "):
-		return "your user name is the name in your certificate (--tls-cert) or in --user; " +
-			"an admin can add the user (user add) and grant roles (user role)"
+	case errors.As(err, &refused) && refused.Status == http.StatusUnauthorized:
+		return "" // the node has added a step
+	case errors.Is(err, client.ErrDenied) && !hasStep:
+		return "connect as a user with that role, by a certificate (--tls-cert), a password (--user) or a token " +
+			"(--token-file). An admin can add users (user add) and grant roles (user role)"
 	case errors.Is(err, client.ErrTLS) && errors.As(err, &mistake) && mistake.Reason == certs.PeerUsesTLS:
 		return "to connect with TLS, pass the cluster's CA certificate with --tls-ca-cert and your own certificate with --tls-cert"
-	case errors.Is(err, client.ErrWrongCluster) && !strings.Contains(err.Error(), "Next: "):
+	case errors.Is(err, client.ErrWrongCluster) && !hasStep:
 		return "check --endpoints and --cluster, or " + EnvEndpoints + " and " + EnvCluster
 	case errors.Is(err, client.ErrNoClusterID):
 		return "pass --cluster ID with the cluster_id of the node's configuration file, and check that the port is its client_port"
@@ -146,12 +137,8 @@ func NextStep(err error) string {
 		return unreachableAdvice
 	case errors.Is(err, client.ErrStale):
 		return "wait until the node has caught up, or read without a stamp"
-	case errors.Is(err, client.ErrLimit) && strings.Contains(err.Error(), replica.ErrSizeLimit.Error()):
-		return "" // the node has added advice.ReduceData
-	case isDiskFull(err) && strings.Contains(err.Error(), advice.Compact):
-		return ""
-	case isDiskFull(err):
-		return "delete keys or free up disk space; for details, run arakoon status"
+	case errors.As(err, &call) && call.NoSpace():
+		return "" // the node has added a step
 	case errors.Is(err, client.ErrLimit):
 		return "send smaller requests"
 	case errors.As(err, new(*ExitError)):

@@ -12,7 +12,6 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/config"
@@ -243,9 +242,6 @@ func (a *App) PrintDiagnostic(o Object) {
 func (a *App) PrintWarnings(warnings []string) {
 	for _, w := range warnings {
 		fmt.Fprintln(a.Stderr, "warning: "+w)
-		if hint := advice.EtcdFlagsHint(w); hint != "" && len(a.Endpoints()) > 0 {
-			fmt.Fprintln(a.Stderr, "  hint: "+hint)
-		}
 	}
 }
 

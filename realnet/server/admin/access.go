@@ -7,8 +7,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/openvstorage/arakoon-go/core/remedy"
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 	"github.com/openvstorage/arakoon-go/realnet/internal/site"
@@ -38,7 +40,8 @@ func TLSRefusal() []byte {
 
 // Authentication errors. Their messages never include the token.
 var (
-	errNoIdentity   = errors.New("authentication required: use a certificate signed by the cluster's CA, or a token. Next: arakoon tls issue NAME, or arakoon user token NAME")
+	errNoIdentity = remedy.Wrap(errors.New("authentication required: use a certificate signed by the cluster's CA, or a token"),
+		remedy.Do("%s, or %s", certs.Issue, remedy.Command("arakoon user token NAME")))
 	errUnknownToken = errors.New("the token does not belong to any user. Next: arakoon user token NAME")
 	errLocalLogin   = errors.New("a login without a master gives no access to keys. Next: repeat the command once the cluster has a master")
 	errNoLocalLogin = errors.New("without a master, each node must verify the password itself, and this one has not. Next: list it in --endpoints, and repeat the command")
@@ -65,9 +68,9 @@ func (s *Server) identify(r *http.Request) (string, error) {
 	}
 	switch c := tlslistener.Describe(connectionOf(r).Conn); {
 	case c.Unverified != nil:
-		return command.Anonymous, c.Unverified
+		return command.Anonymous, remedy.Adapt(c.Unverified, s.cfg.EtcdFlags)
 	case !c.Identity.Verified:
-		return command.Anonymous, errNoIdentity
+		return command.Anonymous, remedy.Adapt(errNoIdentity, s.cfg.EtcdFlags)
 	default:
 		return backend.CertificateUser(s.backend.Policy(), c), nil
 	}

@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/remedy"
 	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 )
@@ -89,13 +91,14 @@ func failedBackup(err error) BackupReport {
 }
 
 // backupStatus converts the status of the archiver. It returns nil if the node has no destination.
-func backupStatus(a *core.ArchiveStatus, destination string) *clusterinfo.BackupStatus {
-	if destination == "" {
+func (s *Server) backupStatus(a *core.ArchiveStatus) *clusterinfo.BackupStatus {
+	if s.cfg.BackupDestination == "" {
 		return nil
 	}
-	b := &clusterinfo.BackupStatus{Destination: destination, State: string(a.State), Problem: a.Problem, WrongMarker: a.WrongMarker,
+	b := &clusterinfo.BackupStatus{Destination: s.cfg.BackupDestination, State: string(a.State), WrongMarker: a.WrongMarker,
 		Active: a.Active, Archived: backupPoint(a.Archived), LagSeconds: a.Lag.Seconds(), Listed: a.Surveyed,
 		LastBackup: fullBackup(a.LastBackup), LastVerified: fullBackup(a.LastVerified), Progress: backupProgress(a.Progress)}
+	b.Problem = b.Steps.Add(remedy.Message{Problem: a.Problem, Next: a.Next}, s.cfg.EtcdFlags)
 	for _, r := range a.Ranges {
 		b.Restorable = append(b.Restorable, clusterinfo.BackupRange{Timeline: r.Timeline, From: backupPoint(r.From), To: backupPoint(r.To)})
 	}
@@ -111,7 +114,7 @@ const maxHealthRanges = 4
 // backupHealth is like backupStatus, but omits everything that names the destination or its objects,
 // because any client may request a health report.
 func (s *Server) backupHealth(a *core.ArchiveStatus) *clusterinfo.BackupStatus {
-	b := backupStatus(a, s.cfg.BackupDestination)
+	b := s.backupStatus(a)
 	if b == nil {
 		return nil
 	}
@@ -120,7 +123,9 @@ func (s *Server) backupHealth(a *core.ArchiveStatus) *clusterinfo.BackupStatus {
 	b.LastVerified.Object = ""
 	b.Restorable = b.Restorable[max(len(b.Restorable)-maxHealthRanges, 0):]
 	if b.Problem != "" {
-		b.Problem = summarizeBackupProblem(a) + ". Next: for the cause, read the log of " + s.cfg.Name + " or run arakoon status on its machine"
+		b.Steps = nil // its keys hold the details too
+		b.Problem = b.Steps.Add(remedy.Message{Problem: summarizeBackupProblem(a),
+			Next: remedy.Do("for the cause, read the log of %s or run %s on its machine", s.cfg.Name, advice.Status)}, s.cfg.EtcdFlags)
 	}
 	return b
 }
@@ -228,7 +233,7 @@ func logBackup(log *slog.Logger, node string, was, is *core.ArchiveStatus) {
 	newDamage := is.Counters.VerificationFailures > was.Counters.VerificationFailures
 	switch {
 	case is.Problem != "" && (!sameKind || newDamage):
-		log.Warn(summarizeBackupProblem(is), "node", node, "reason", is.Problem)
+		log.Warn(summarizeBackupProblem(is), "node", node, "reason", remedy.Message{Problem: is.Problem, Next: is.Next})
 	case is.State == core.ArchiveRunning && was.State != core.ArchiveRunning:
 		log.Info("this node is archiving the log", "node", node, "archived", is.Archived.Instance)
 	case is.Problem == "" && was.Problem != "" && is.Active == was.Active && is.State != core.ArchiveStarting:

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/remedy"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/realnet/server/native"
@@ -21,14 +22,15 @@ func LogChanges(log *slog.Logger, was, is *replica.Status) {
 	if was == nil {
 		was = &replica.Status{}
 	}
-	if why := advice.Waiting(is); why != "" && why != advice.Waiting(was) && why != advice.Repair(is) {
+	if why := advice.Waiting(is); why.Problem != "" && why.String() != advice.Waiting(was).String() &&
+		why.Problem != advice.Repair(is).Problem {
 		log.Warn(msgWaiting, "node", is.Name, "reason", why)
 	}
 	if a := &is.Ancestry; a.Obsolete && !was.Ancestry.Obsolete {
 		log.Error("this node has stopped and keeps its history", "node", is.Name, "cluster_incarnation", is.Cluster.String(),
 			"commit", a.Branch.Commit, "accepted", is.Last, "last_update", historyOf(a).UpdatedAt, "conflicts_with", is.ConflictingPeers)
 	}
-	if hold := advice.Hold(is.Protocol.HeldVersion, is.Protocol.Version); hold != advice.Hold(was.Protocol.HeldVersion, was.Protocol.Version) {
+	if hold := advice.Hold(is.Protocol.HeldVersion, is.Protocol.Version).String(); hold != advice.Hold(was.Protocol.HeldVersion, was.Protocol.Version).String() {
 		log.Warn(hold, "node", is.Name)
 	}
 	logIncidents(log, was, is)
@@ -51,7 +53,8 @@ func LogChanges(log *slog.Logger, was, is *replica.Status) {
 	logMembers(log, was, is)
 	for _, name := range is.RefusedNodes {
 		if !slices.Contains(was.RefusedNodes, name) {
-			log.Warn("refused a node that was removed from the cluster", "node", is.Name, "peer", name, "next", "shut it down once the change is complete, or run arakoon member add "+name)
+			log.Warn("refused a node that was removed from the cluster", "node", is.Name, "peer", name,
+				"next", remedy.Do("shut it down once the change is complete, or run %s", advice.AddMember(name)))
 		}
 	}
 	if is.Discards > was.Discards {

@@ -3,6 +3,7 @@ package admin
 import (
 	"fmt"
 
+	"github.com/openvstorage/arakoon-go/core/remedy"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 )
@@ -32,7 +33,8 @@ func (s *Server) etcdPage(store *kvstore.Stats) *EtcdPage {
 	return p
 }
 
-const incompleteEtcd = "etcd clients are refused because the etcd key space is incomplete. Next: restore another backup"
+var incompleteEtcd = remedy.Message{Problem: "etcd clients are refused because the etcd key space is incomplete",
+	Next: remedy.Do("restore another backup")}
 
 // String returns a one-line summary for operators.
 func (p *EtcdPage) String() string {
@@ -41,7 +43,7 @@ func (p *EtcdPage) String() string {
 	case p.Revision == 0:
 		return "etcd clients are refused. Next: arakoon cluster features --enable revisions"
 	case p.Restoring:
-		return incompleteEtcd
+		return incompleteEtcd.String()
 	case p.Port == nil:
 		return keys + ", no etcd_port"
 	default:

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/remedy"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/realnet/server/native"
@@ -43,15 +44,15 @@ var checks = []check{
 
 // storeFailing fails while the node lacks a complete state, because it has not joined a cluster, is
 // being rebuilt from a snapshot, or has a corrupt store.
-func storeFailing(_ *Server, st *replica.Status) string {
+func storeFailing(s *Server, st *replica.Status) string {
 	if st.Ancestry.Obsolete {
-		return advice.Waiting(st)
+		return advice.Waiting(st).For(s.cfg.EtcdFlags)
 	}
 	if st.Role == core.RoleBlank {
-		return "the cluster has not been bootstrapped, or this node has not joined it yet: " + advice.Waiting(st)
+		return "the cluster has not been bootstrapped, or this node has not joined it yet: " + advice.Waiting(st).For(s.cfg.EtcdFlags)
 	}
 	if st.Repair.Store.Damage != "" {
-		return advice.Repair(st)
+		return advice.Repair(st).For(s.cfg.EtcdFlags)
 	}
 	if st.Rebuilding {
 		return "the state is being rebuilt from a snapshot"
@@ -108,8 +109,8 @@ func (s *Server) votes(st *replica.Status) votes {
 // does not count towards a majority even if it has caught up. A rolling replacement must therefore
 // wait for this check to pass before it moves to the next node.
 func voteFailing(s *Server, st *replica.Status) string {
-	if why := s.whyExcluded(st); why != "" {
-		return why
+	if why := s.whyExcluded(st); why.Problem != "" {
+		return why.For(s.cfg.EtcdFlags)
 	}
 	if st.Role == core.RoleBlank && !s.cfg.Nodes.Find(st.Name).Learner {
 		return "this node has not joined a cluster yet"
@@ -126,31 +127,31 @@ func voteFailing(s *Server, st *replica.Status) string {
 		why += "; " + left
 	}
 	if v.Left >= v.Needed && st.Undecided == nil {
-		why += ". Next: " + advice.LostVote(replica.VoterStatus{Name: st.Name, Vote: st.Vote})
+		why += ". Next: " + advice.LostVote(replica.VoterStatus{Name: st.Name, Vote: st.Vote}).For(s.cfg.EtcdFlags).Text
 	}
 	return why
 }
 
-// whyExcluded explains why this node is excluded from voting, or returns "" if it is not. Either
+// whyExcluded explains why this node is excluded from voting, or returns the zero value if it is not. Either
 // the node was removed or is obsolete, a peer refuses its connections, or the node is configured as a voter but is
 // not one in the cluster's membership. A refusal is reported only while no master is known, because
 // the refusing peer may itself be out of date.
-func (s *Server) whyExcluded(st *replica.Status) string {
+func (s *Server) whyExcluded(st *replica.Status) remedy.Message {
 	if st.WasRemoved || st.Ancestry.Obsolete {
 		return advice.Waiting(st)
 	}
 	for _, p := range s.peers.Peers() {
 		if r := p.LastRefusal(); r != nil && st.Master == "" && !r.Temporary() {
-			return r.Error()
+			return r.Message()
 		}
 	}
 	if s.cfg.Nodes.Find(st.Name).Learner {
-		return ""
+		return remedy.Message{}
 	}
 	// etcd has no flag that marks a learner. A node that was added as one is ready before its promotion.
 	m := st.Members.Find(st.Name)
 	if s.cfg.EtcdFlags && m != nil && !m.WantsVote && !st.Ancestry.AwaitsReturn(st.Members, st.Name) {
-		return ""
+		return remedy.Message{}
 	}
 	return advice.NotVoter(st)
 }
@@ -159,21 +160,21 @@ func (s *Server) whyExcluded(st *replica.Status) string {
 // Read-only nodes and learners always pass, because they serve reads from their local state, except in a forming cluster.
 func readFailing(s *Server, st *replica.Status) string {
 	if st.Members.Forming() {
-		return advice.Waiting(st)
+		return advice.Waiting(st).For(s.cfg.EtcdFlags)
 	}
 	if st.Role == core.RoleLearner || s.cfg.ReadOnly || st.Master != "" || native.AwaitsReelection(st) || s.backend.Leased() {
 		return ""
 	}
 	if st.Undecided != nil {
-		return "there is no master: " + advice.Undecided(st.Undecided)
+		return "there is no master: " + advice.Undecided(st.Undecided).For(s.cfg.EtcdFlags)
 	}
 	return "there is no master"
 }
 
 // forwardingFailing fails if the updates that this node forwards do not reach the master.
-func forwardingFailing(_ *Server, st *replica.Status) string {
+func forwardingFailing(s *Server, st *replica.Status) string {
 	if st.Wait.Reason == replica.WaitForwarding {
-		return advice.Waiting(st)
+		return advice.Waiting(st).For(s.cfg.EtcdFlags)
 	}
 	return ""
 }
@@ -215,7 +216,7 @@ func (s *Server) Ready(local bool, exclude []string) (all []CheckResult, ok bool
 		if local && !c.local || slices.Contains(exclude, c.name) {
 			continue
 		}
-		v := CheckResult{c.name, s.advise(c.failing(s, &st))}
+		v := CheckResult{c.name, c.failing(s, &st)}
 		ok = ok && v.Failing == ""
 		all = append(all, v)
 	}
@@ -289,7 +290,7 @@ func diskFailing(s *Server, st *replica.Status) string {
 	var all []string
 	vitals := s.backend.Vitals()
 	if st.Repair.Log.Damage != "" || st.Repair.Store.Lost {
-		all = append(all, advice.Repair(st))
+		all = append(all, advice.Repair(st).For(s.cfg.EtcdFlags))
 	}
 	for _, h := range vitals.Hanging {
 		if h.Seconds >= unreadyAfter.Seconds() {

@@ -25,13 +25,8 @@ func (s *Server) membership(st *replica.Status) clusterinfo.Membership {
 	m.Protection = s.backend.Protection()
 	m.Health = s.health(st)
 	for _, p := range s.peers.Peers() {
-		if trouble := p.TLSTrouble(); trouble != "" {
-			m.Protection.Warnings = append(m.Protection.Warnings, trouble)
-		}
-	}
-	for _, texts := range [][]string{m.Protection.Open, m.Protection.Warnings, m.Health.Problems} {
-		for i, text := range texts {
-			texts[i] = s.advise(text)
+		if trouble := p.TLSTrouble(); trouble != nil {
+			m.Protection.Warn(trouble, s.cfg.EtcdFlags)
 		}
 	}
 	return m

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/remedy"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
@@ -15,6 +16,8 @@ import (
 // published state, because by default every Go client requests the membership once per second.
 func (s *Server) health(st *replica.Status) *clusterinfo.Health {
 	vitals := s.backend.Vitals()
+	var steps remedy.Steps
+	text := func(m remedy.Message) string { return steps.Add(m, s.cfg.EtcdFlags) }
 	h := &clusterinfo.Health{Role: st.Role.String(), Vote: st.Vote.String(), VoteLost: st.Vote.Lost(),
 		Applied: uint64(st.Applied), Lag: uint64(lag(st)), UpSeconds: int64(time.Since(s.started).Seconds()),
 		Build: cmp.Or(s.cfg.Release, "unknown"), Version: st.Protocol.Version, MaxVersion: st.Protocol.MaxVersion,
@@ -22,15 +25,15 @@ func (s *Server) health(st *replica.Status) *clusterinfo.Health {
 		DiskFree: st.DiskFree, DiskSize: vitals.DiskSize, DiskLow: st.DiskLow || st.DiskFull || st.Stuck, KeptHistory: st.KeptHistory,
 		SizeExceeded: st.Size.Exceeded, StoppedByCall: st.Wait.Reason == replica.WaitStoppedByCall,
 		LostFile: st.Repair.Lost(), Damaged: st.Repair.Damaged() || len(st.Log.Damage) > 0,
-		Repair: advice.Repair(st), RepairStuck: st.Repair.Stuck,
+		Repair: text(advice.Repair(st)), RepairStuck: st.Repair.Stuck,
 		Diverged: st.Verdict != core.VerdictNone, Behind: st.Rebuilding || lagFailing(s, st) != "",
 		Dissenters: st.Protocol.Dissenters, UnverifiedCopy: st.Protocol.UnverifiedCopy,
 		Hanging: s.hanging(&vitals), TooLarge: s.tooLarge(),
-		Waiting:   s.advise(cmp.Or(s.whyExcluded(st), advice.Waiting(st))),
+		Waiting:   text(s.waiting(st)),
 		Undecided: undecidedInstance(st), Awaited: st.Protocol.Awaited, Waived: st.Protocol.Setting.Waived,
 		Backup: s.backupHealth(&st.Archive), Incidents: incidentKinds(st), Conflicts: st.ConflictingPeers,
-		Clock: advice.Clock(&st.Clock), Loads: publicLoads(vitals.Loads, time.Now()),
-		Problems: s.problems(st, &vitals), Differences: st.Protocol.Differences, FailedChecks: s.failedChecks(st),
+		Clock: text(advice.Clock(&st.Clock)), Loads: publicLoads(vitals.Loads, time.Now()),
+		Problems: s.peerTrouble(&st.Protocol), Differences: st.Protocol.Differences, FailedChecks: s.failedChecks(st),
 		History: historyOf(&st.Ancestry), Forming: st.Wait.Reason == replica.WaitForming,
 		NoCopy:        st.Ancestry.Genesis != nil && max(st.Commit, st.Applied) < st.Ancestry.Genesis.Start,
 		CopiedPercent: 100 * st.Install.Entries / max(1, st.Install.TotalEntries)}
@@ -38,6 +41,14 @@ func (s *Server) health(st *replica.Status) *clusterinfo.Health {
 		h.AwaitedVoters = st.Wait.Names
 		h.JoinsNeeded = st.Wait.Count
 	}
+	if st.Install.Failing() {
+		h.Problems = append(h.Problems, text(remedy.Message{Problem: "attempts to fetch a snapshot keep failing",
+			Next: remedy.Do("for the cause, run %s", remedy.Command("arakoon status %s", st.Name))}))
+	}
+	if vitals.Store.MVCC.Restoring {
+		h.Problems = append(h.Problems, text(incompleteEtcd))
+	}
+	h.Steps = steps
 	return h
 }
 
@@ -54,16 +65,12 @@ func historyOf(a *replica.Ancestry) *clusterinfo.History {
 	return h
 }
 
-// problems returns the value of Health.Problems.
-func (s *Server) problems(st *replica.Status, vitals *Vitals) []string {
-	all := s.peerTrouble(&st.Protocol)
-	if st.Install.Failing() {
-		all = append(all, "attempts to fetch a snapshot keep failing. Next: for the cause, run arakoon status "+st.Name)
+// waiting returns the reason why the node cannot participate fully, if there is one.
+func (s *Server) waiting(st *replica.Status) remedy.Message {
+	if why := s.whyExcluded(st); why.Problem != "" {
+		return why
 	}
-	if vitals.Store.MVCC.Restoring {
-		all = append(all, incompleteEtcd)
-	}
-	return all
+	return advice.Waiting(st)
 }
 
 // failedChecks returns only names, because the reasons may contain the addresses of clients.
@@ -107,12 +114,4 @@ func undecidedInstance(st *replica.Status) uint64 {
 		return 0
 	}
 	return uint64(st.Undecided.Instance)
-}
-
-// advise adapts the next step in a text to the way in which the node was started.
-func (s *Server) advise(text string) string {
-	if s.cfg.EtcdFlags {
-		return advice.ForEtcdFlags(text)
-	}
-	return text
 }

@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -113,7 +112,7 @@ func (s *Server) BriefPage() StatusPage {
 		LagMS: st.Lag.Milliseconds(), InFlight: st.InFlight, Queued: st.Queued, LeaseLeftMS: st.LeaseLeft.Milliseconds(),
 		LeasePeriodMS: s.cfg.LeasePeriod.Milliseconds(), DiskTimeoutMS: s.cfg.DiskTimeout.Milliseconds(),
 		ConfirmsReads: !st.LeaseReads,
-		Waiting:       s.advise(cmp.Or(s.whyExcluded(&st), advice.Waiting(&st))), Undecided: undecidedInstance(&st),
+		Waiting:       s.waiting(&st).For(s.cfg.EtcdFlags), Undecided: undecidedInstance(&st),
 		Voter: st.Voter, ReadOnly: s.cfg.ReadOnly, Witness: s.cfg.Nodes.Find(s.cfg.Name).Witness,
 		Incarnation: st.Incarnation.String(), Cluster: st.Cluster.String(),
 		Connected: []string{}, Refused: st.Refused, Peers: s.peers.Counters(),
@@ -125,11 +124,11 @@ func (s *Server) BriefPage() StatusPage {
 		ReplayedFrom: uint64(st.ReplayFrom), ReplayedThrough: uint64(st.ReplayThrough), Diverged: st.Diverged,
 		Log: logPage(&st), Store: storePage(&st, vitals.Store),
 		Disk:  DiskPage{FreeBytes: st.DiskFree, Low: st.DiskLow, Full: st.DiskFull},
-		Scrub: scrubPage(&st), Repair: advice.Repair(&st),
+		Scrub: scrubPage(&st), Repair: advice.Repair(&st).For(s.cfg.EtcdFlags),
 		Snapshots: SnapshotPage{Installed: st.Install.Done, Error: st.Install.Error, Serving: st.Exports,
 			ChunksSent: st.ChunksSent}}
 	if st.Repair.Lost() {
-		p.Disk.LostFile = advice.Repair(&st)
+		p.Disk.LostFile = p.Repair
 	}
 	if st.Install.Failing() {
 		p.Snapshots.Problem = fmt.Sprintf("the last %d attempts to fetch a snapshot have failed (%s). Next: %s", st.Install.Failures, st.Install.Error, snapshotAdvice)
@@ -153,7 +152,7 @@ func (s *Server) BriefPage() StatusPage {
 		}
 	}
 	p.Loads = describeLoads(vitals.Loads, time.Now())
-	p.Backup = backupStatus(&st.Archive, s.cfg.BackupDestination)
+	p.Backup = s.backupStatus(&st.Archive)
 	p.Incidents = incidentPages(&st)
 	p.ConflictingPeers = orEmpty(st.ConflictingPeers)
 	p.PeerTrouble = s.peerTrouble(&st.Protocol)

@@ -61,6 +61,7 @@ func (s *Server) reportOf(ctx context.Context, m *clusterinfo.Member, local *clu
 	r := diagnosis.Report{Member: *m, Response: result.Membership}
 	if r.Health() == nil {
 		r.Response = nil
+		r.Err = result.Err
 		r.Failure = failureText(ctx, cmp.Or(result.Err, errors.New("the response contains no health report")))
 	}
 	if p := s.peers.Peer(m.Name); p != nil {

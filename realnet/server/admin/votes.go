@@ -46,7 +46,7 @@ func (v votes) String() string {
 		strings.Join(v.Without, ", "), v.Needed)
 	switch {
 	case v.undecided != nil:
-		return advice.Undecided(v.undecided)
+		return advice.Undecided(v.undecided).String()
 	case v.Left == v.All:
 		return ""
 	case v.Left < v.Needed:

@@ -493,7 +493,7 @@ func (l *liveness) disagreement() string {
 func summary(s replica.Status) string {
 	return fmt.Sprintf("[%s %v ballot=%v promised=%v commit=%d applied=%d last=%d inflight=%d master=%q waiting=%q joining=%+v]",
 		s.Name, s.Role, s.Ballot, s.Promised, s.Commit, s.Applied, s.Last, s.InFlight, s.Master,
-		advice.Waiting(&s), s.Joining)
+		advice.Waiting(&s).String(), s.Joining)
 }
 
 // silentlyStalled looks for a node that has lost data and lags behind the others, but reports no
@@ -511,7 +511,7 @@ func (l *liveness) silentlyStalled() string {
 			n.Abandoned() {
 			continue
 		}
-		if s := n.Replica.Status(n.Clk.At(l.W.Now)); advice.Waiting(&s) == "" {
+		if s := n.Replica.Status(n.Clk.At(l.W.Now)); advice.Waiting(&s).String() == "" {
 			return fmt.Sprintf("n%d (exempt because of %v) has not applied instance %d and reports no reason: %s",
 				n.Seat, n.Exemption, top, summary(s))
 		}

@@ -71,9 +71,9 @@ func runWipedVoter(s *stage.Stage) string {
 		return ""
 	}
 	st := s.Status(n)
-	if st.Voter || st.Role != core.RoleLearner || advice.Waiting(&st) == "" {
+	if st.Voter || st.Role != core.RoleLearner || advice.Waiting(&st).String() == "" {
 		s.Failf("the wiped node should be a waiting learner, but reports voter=%t role=%v %q",
-			st.Voter, st.Role, advice.Waiting(&st))
+			st.Voter, st.Role, advice.Waiting(&st).String())
 	}
 	before := len(wr.Acked)
 	s.Wait(5)
@@ -103,7 +103,7 @@ func runFirstBoot(s *stage.Stage) string {
 	if !s.OK() {
 		return ""
 	}
-	said := advice.Waiting(new(s.Status(s.Nodes[0])))
+	said := advice.Waiting(new(s.Status(s.Nodes[0]))).String()
 	if !strings.Contains(said, "n2") {
 		s.Failf("n0's waiting reason %q does not name n2", said)
 	}
@@ -137,7 +137,7 @@ func runLostAtBoot(s *stage.Stage) string {
 	if !s.OK() {
 		return ""
 	}
-	said := advice.Waiting(new(s.Status(s.Nodes[0])))
+	said := advice.Waiting(new(s.Status(s.Nodes[0]))).String()
 	if s.Stats.Elections > 0 || !strings.Contains(said, "n2") {
 		s.Failf("expected no election and n0 waiting for n2, got %d elections and waiting reason %q", s.Stats.Elections, said)
 	}

@@ -42,7 +42,7 @@ func runClockJump(s *stage.Stage) string {
 			return ""
 		}
 		for _, n := range s.Nodes {
-			if note := advice.Clock(new(s.Status(n).Clock)); (note != "") != (n == wrong && ahead != 0) {
+			if note := advice.Clock(new(s.Status(n).Clock)).String(); (note != "") != (n == wrong && ahead != 0) {
 				s.Failf("while the clock of n%d is %v ahead, n%d reports %q", wrong.Seat, ahead, n.Seat, note)
 			}
 		}

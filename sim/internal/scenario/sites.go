@@ -177,7 +177,7 @@ func runWaive(s *stage.Stage) string {
 	before = len(wr.Acked)
 	s.Until("a master reports that updates are waiting for dc2", 40, func() bool {
 		return slices.ContainsFunc(s.Nodes, func(n *cluster.Node) bool {
-			return n.Up && strings.Contains(advice.Waiting(new(s.Status(n))), "datacentre dc2")
+			return n.Up && strings.Contains(advice.Waiting(new(s.Status(n))).String(), "datacentre dc2")
 		})
 	})
 	s.Wait(60)

@@ -234,7 +234,7 @@ func (r *Run) describe(n *cluster.Node) []string {
 	if unreachable != 0 {
 		facts = append(facts, "cut off from "+config.SeatNames(unreachable))
 	}
-	if reason := advice.Waiting(&status); reason != "" {
+	if reason := advice.Waiting(&status).String(); reason != "" {
 		facts = append(facts, reason)
 	}
 	return facts

@@ -148,7 +148,7 @@ func (n *Narrator) sample(node *cluster.Node, before State) State {
 	default:
 		s.Status = NoVote
 	}
-	s.Waiting = advice.Waiting(&status)
+	s.Waiting = advice.Waiting(&status).String()
 	s.Data = map[string]string{}
 	for _, key := range n.keys() {
 		if value := steps.Read(node, key); value != "" {

@@ -117,7 +117,7 @@ func nodeState(n *cluster.Node, now int64) NodeState {
 		t.Commit = uint64(s.Commit)
 		t.Applied = uint64(s.Applied)
 		t.Last = uint64(s.Last)
-		t.Waiting = advice.Waiting(&s)
+		t.Waiting = advice.Waiting(&s).String()
 		t.Durable.Checkpoint = uint64(s.Checkpoint)
 	}
 	t.Durable.Promised = n.Ledger.Hard.Promised.String()

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/openvstorage/arakoon-go/core/remedy"
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
 
@@ -12,12 +14,13 @@ import (
 // healthy archive, so that one slow request does not cause a warning.
 const maxBackupLag = 10 * time.Second
 
-func backupProblem(m *clusterinfo.Membership) []string {
-	return []string{cmp.Or(m.Health.Backup, &clusterinfo.BackupStatus{}).Problem}
+func backupProblem(m *clusterinfo.Membership) []remedy.Message {
+	b := cmp.Or(m.Health.Backup, &clusterinfo.BackupStatus{})
+	return messages(b.Steps, b.Problem)
 }
 
 // backupTrouble reports an archive that lags or cannot restore the present, unless backupProblem has the cause.
-func backupTrouble(name string, h *clusterinfo.Health) *Finding {
+func backupTrouble(name string, h *clusterinfo.Health) *finding {
 	b := h.Backup
 	if b == nil || b.Problem != "" {
 		return nil
@@ -25,23 +28,25 @@ func backupTrouble(name string, h *clusterinfo.Health) *Finding {
 	lag := time.Duration(b.LagSeconds * float64(time.Second))
 	switch {
 	case b.LastGap != nil && b.LastGap.Open:
-		return &Finding{Severity: Warning, Summary: "The backup archive has a gap, so nothing after " + backupPoint(b.LastGap.After) + " can be restored yet",
-			Next: "wait for the full backup that " + name + " is taking"}
+		return &finding{Severity: Warning, Summary: "The backup archive has a gap, so nothing after " + backupPoint(b.LastGap.After) + " can be restored yet",
+			Next: remedy.Do("wait for the full backup that %s is taking", name)}
 	default:
-		return when(lag > maxBackupLag, Warning, "The backup archive is "+Duration(lag)+" behind", "check the speed of the backup destination from "+name)
+		return when(lag > maxBackupLag, Warning, "The backup archive is "+Duration(lag)+" behind",
+			remedy.Do("check the speed of the backup destination from %s", name))
 	}
 }
 
 // partialBackup reports the nodes that would take no backups as master, although others would.
-func partialBackup(c *Cluster) []Finding {
+func partialBackup(c *Cluster) []finding {
 	with := c.names(func(r *Report) bool { return r.Health() != nil && r.Health().Backup != nil })
 	without := c.names(func(r *Report) bool { return r.Health() != nil && r.Health().Backup == nil && r.Voter && !r.Witness })
 	if len(with) == 0 || len(without) == 0 {
 		return nil
 	}
-	return []Finding{{Severity: Warning, Nodes: without,
+	return []finding{{Severity: Warning, Nodes: without,
 		Summary: "No backups are taken while " + listOr(without) + " is master, because backup_destination is set only on " + list(with),
-		Next:    "use the same backup_destination on every node, and restart the nodes whose file you changed"}}
+		Next: advice.Option("use the same backup_destination on every node, and restart the nodes whose file you changed",
+			"use the same ARAKOON_OPTION_BACKUP_DESTINATION on every member, and restart the members that you changed")}}
 }
 
 // A Fact is one line of a description.

@@ -88,6 +88,7 @@ type Report struct {
 	clusterinfo.Member                         // the member as known to the local node
 	Response           *clusterinfo.Membership // nil if the node did not respond, and otherwise includes its Health
 	Failure            string                  // reason why the node did not respond
+	Err                error                   // cause of Failure, if there is an error for it
 	Connected          bool                    // whether the local node has a peer connection to the node
 	// Disconnected is the time since the peer connection was lost. It is 0 if the node is connected
 	// or has never been connected.

@@ -1,14 +1,18 @@
 package diagnosis
 
 import (
+	"errors"
+	"fmt"
 	"os"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/openvstorage/arakoon-go/core/remedy"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
@@ -66,8 +70,8 @@ func loseVote(i int, why string) event {
 	return health(i, func(h *clusterinfo.Health) { h.Vote, h.VoteLost = why, true })
 }
 
-func warn(i int, text string) event {
-	return func(c *Cluster) { c.Nodes[i].Response.Protection.Warnings = []string{text} }
+func warn(i int, problem error) event {
+	return func(c *Cluster) { c.Nodes[i].Response.Protection.Warn(problem, false) }
 }
 
 func resign(c *Cluster) { c.Local.Serving, c.Local.Master = false, "" }
@@ -75,7 +79,6 @@ func resign(c *Cluster) { c.Local.Serving, c.Local.Master = false, "" }
 func twoDatacentres(c *Cluster) { c.Local.Rule, c.Nodes[2].Datacentre = "locality", "west" }
 
 const (
-	ending    = "the certificate expires in 9 days. Next: arakoon tls renew"
 	spareOne  = "Any one voter can fail without data loss. If the master fails, clients wait about 10 s"
 	spareNone = "If a or b fails, updates and consistent reads stop."
 	stopped   = "already stopped"
@@ -83,7 +86,8 @@ const (
 
 var (
 	nearlyFull = health(2, func(h *clusterinfo.Health) { h.DiskFree = 9 << 30 })
-	refusal    = "no connection to c: " + (&certs.Error{Reason: certs.Expired}).Error()
+	refusal    = fmt.Errorf("no connection to c: %w", &certs.Error{Reason: certs.Expired})
+	ending     = remedy.Wrap(errors.New("the certificate expires in 9 days"), certs.Renew)
 )
 
 func TestDiagnosis(t *testing.T) {
@@ -129,8 +133,8 @@ func TestDiagnosis(t *testing.T) {
 		{3, []event{health(2, func(h *clusterinfo.Health) { h.Damaged, h.Repair = true, "the store is damaged" })}, "c reports: the store is damaged. Next: wait", "Until c is repaired"},
 		{3, []event{health(2, func(h *clusterinfo.Health) { h.Behind, h.Lag = true, 20000 })}, "c is catching up and is 20000 instances behind", spareOne},
 		{3, []event{health(2, func(h *clusterinfo.Health) { h.Waiting = "it is no member. Next: add it" })}, "c reports: it is no member. Next: add it", spareOne},
-		{3, []event{warn(0, ending), warn(1, ending)}, "a and b report: " + ending, spareOne},
-		{3, []event{down(2), warn(0, ending), warn(1, refusal)}, "b reports: " + refusal, spareNone},
+		{3, []event{warn(0, ending), warn(1, ending)}, "a and b report: " + ending.Error(), spareOne},
+		{3, []event{down(2), warn(0, ending), warn(1, refusal)}, "b reports: " + refusal.Error(), spareNone},
 		{3, []event{func(c *Cluster) { c.Local.Changing, c.Local.Members[2].Leaving = true, true }}, "A membership change is in progress: c is leaving. Next: wait", spareOne},
 		{3, []event{health(2, func(h *clusterinfo.Health) { h.Build = "v2" })}, "The nodes run different versions: v1 on a and b; v2 on c. Next:", spareOne},
 		{3, []event{holds(0, 8), holds(2, 8)}, "a and c report: the protocol version is held at 8", spareOne},
@@ -150,6 +154,9 @@ func TestDiagnosis(t *testing.T) {
 		line := c.Findings()[0].String()
 		require.Equal(t, row.first, line[:min(len(line), len(row.first))], line)
 		require.Contains(t, c.NextFailure(), row.cost, line)
+		for _, f := range c.Findings() {
+			require.GreaterOrEqual(t, len(f.Commands), strings.Count(f.Next, "arakoon "), "a command is not listed: %s", f.Next)
+		}
 	}
 }
 
@@ -175,7 +182,7 @@ func TestVerdict_FromOutside(t *testing.T) {
 			c.Nodes[i].Response.Ancestors = ancestors
 		}
 	}
-	refused := func(c *Cluster) { c.Nodes[2].Failure = (&certs.Error{Reason: certs.Expired}).Error() }
+	refused := func(c *Cluster) { c.Nodes[2].Err = &certs.Error{Reason: certs.Expired} }
 	for _, row := range []struct {
 		events []event
 		state  State
@@ -205,7 +212,21 @@ func TestVerdict_FromOutside(t *testing.T) {
 
 func TestCollect_NamesANodeOnceIfBothOfItsCertificatesExpire(t *testing.T) {
 	c := healthy(3)
-	c.Local.Protection.Warnings = []string{ending, ending}
-	_, nodes := c.Collect(otherProblems)
-	require.Equal(t, []string{"a"}, nodes[ending])
+	warn(0, ending)(c)
+	warn(0, ending)(c)
+	require.Len(t, c.Findings(), 1)
+	require.Equal(t, []string{"a"}, c.Findings()[0].Nodes)
+}
+
+func TestAFindingHasTheCommandsForTheWayInWhichItsNodeWasStarted(t *testing.T) {
+	c := healthy(3)
+	for _, e := range []event{resign, down(1), down(2)} {
+		e(c)
+	}
+	require.Equal(t, []string{"arakoon cluster recover a"}, c.Findings()[0].Commands)
+
+	c.Local.Members[0].ClientPort = 2379
+	c.Local.Members[0].AdminPort = 2379
+	require.Equal(t, []string{"arakoon cluster recover a --data-dir DIR"}, c.Findings()[0].Commands)
+	require.Contains(t, c.Findings()[0].Next, "--data-dir DIR")
 }

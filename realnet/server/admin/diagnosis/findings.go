@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/openvstorage/arakoon-go/kvstore/advice"
+	"github.com/openvstorage/arakoon-go/core/remedy"
 )
 
 // Severity indicates how urgent a finding is.
@@ -28,21 +28,41 @@ func (s Severity) MarshalText() ([]byte, error) { return []byte(s.String()), nil
 // A Finding describes one problem in the cluster, or states that the cluster is healthy.
 type Finding struct {
 	Severity Severity `json:"severity"`
-	Summary  string   `json:"summary"`         // one sentence without the final period
-	Next     string   `json:"next,omitempty"`  // next step for the operator, may be empty
+	Summary  string   `json:"summary"`        // one sentence without the final period
+	Next     string   `json:"next,omitempty"` // next step for the operator, may be empty
+	// Commands lists the commands that Next names, for the way in which the affected nodes were started. They may be
+	// alternatives, and Next states their conditions. A word in capitals stands for a value that the operator supplies.
+	Commands []string `json:"commands,omitempty"`
 	Nodes    []string `json:"nodes,omitempty"` // names of the affected nodes
 }
 
 // String returns the finding as one line.
-func (f Finding) String() string {
+func (f Finding) String() string { return f.Format(" ") }
+
+// Format returns the finding as text, with the separator before the next step.
+func (f Finding) Format(separator string) string {
 	if f.Next == "" {
 		return f.Summary + "."
 	}
-	return f.Summary + ". Next: " + f.Next
+	return f.Summary + "." + separator + "Next: " + f.Next
+}
+
+// A finding is a Finding whose step still has its forms for both ways of starting a node.
+type finding struct {
+	Severity Severity
+	Summary  string
+	Next     remedy.Step
+	Nodes    []string
+}
+
+// describe takes the summary and the step from a message.
+func (f *finding) describe(m remedy.Message) {
+	f.Summary = m.Problem
+	f.Next = m.Next
 }
 
 // A check examines a cluster for one kind of problem and returns its findings.
-type check func(c *Cluster) []Finding
+type check func(c *Cluster) []finding
 
 // checks lists all checks. Findings of equal severity are shown in this order, which puts causes
 // before their effects.
@@ -62,19 +82,20 @@ var checks = []check{
 // Findings returns the cluster's problems, most severe first. If there are none, it returns a
 // single finding with severity Healthy.
 func (c *Cluster) Findings() []Finding {
-	var all []Finding
+	var found []finding
 	for _, check := range checks {
-		all = append(all, check(c)...)
+		found = append(found, check(c)...)
 	}
-	all = append(all, c.unexplainedChecks(all)...)
-	if len(all) == 0 {
+	found = append(found, c.unexplainedChecks(found)...)
+	if len(found) == 0 {
 		return []Finding{c.healthyFinding()}
 	}
-	for i, f := range all {
-		// Advice concerns the first affected node, or else the cluster of the local node.
-		if m := c.Local.Find(cmp.Or(cmp.Or(f.Nodes...), c.Local.Source)); m != nil && m.UsesEtcdFlags() {
-			all[i].Next = advice.ForEtcdFlags(f.Next)
-		}
+	var all []Finding
+	for _, f := range found {
+		// The step concerns the first affected node, or else the cluster of the local node.
+		m := c.Local.Find(cmp.Or(cmp.Or(f.Nodes...), c.Local.Source))
+		next := f.Next.For(m != nil && m.UsesEtcdFlags())
+		all = append(all, Finding{f.Severity, f.Summary, next.Text, next.Commands, f.Nodes})
 	}
 	slices.SortStableFunc(all, func(a, b Finding) int { return cmp.Compare(b.Severity, a.Severity) })
 	return all
@@ -89,20 +110,20 @@ func (c *Cluster) healthyFinding() Finding {
 	return Finding{Summary: fmt.Sprintf("The cluster is healthy: %s is master and the only voter", c.master().Name)}
 }
 
-func reservations(c *Cluster) (findings []Finding) {
+func reservations(c *Cluster) (findings []finding) {
 	for _, r := range c.membership().Reservations {
-		findings = append(findings, Finding{
+		findings = append(findings, finding{
 			Severity: Notice,
 			Summary:  "Member " + r.Name + " was added and has " + r.Note,
-			Next:     "start it with an empty data directory, or run arakoon member remove " + r.Name,
+			Next:     remedy.Do("start it with an empty data directory, or run %s", removeMember(r.Name)),
 		})
 	}
 	return findings
 }
 
-func unfinishedLoads(c *Cluster) (findings []Finding) {
+func unfinishedLoads(c *Cluster) (findings []finding) {
 	for _, l := range c.masterHealth().Loads {
-		f := Finding{Severity: Notice, Summary: "The " + l.String(), Next: l.Advice()}
+		f := finding{Severity: Notice, Summary: "The " + l.String(), Next: l.Advice()}
 		if l.Stalled {
 			f.Severity = Warning
 		}
@@ -110,3 +131,7 @@ func unfinishedLoads(c *Cluster) (findings []Finding) {
 	}
 	return findings
 }
+
+func removeMember(name string) remedy.Step { return remedy.Command("arakoon member remove %s", name) }
+
+func nodeStatus(name string) remedy.Step { return remedy.Command("arakoon status %s", name) }

@@ -52,10 +52,3 @@ func pluralize(items []string, singular, plural string) string {
 	}
 	return plural
 }
-
-// splitNext splits a message at ". Next: " into the problem and the suggested next step, which may
-// be empty.
-func splitNext(text string) (what, next string) {
-	what, next, _ = strings.Cut(text, ". Next: ")
-	return what, next
-}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/remedy"
 	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
@@ -71,30 +72,30 @@ func (h history) String() string {
 
 // keep returns the step that continues the cluster from h. A witness cannot be the survivor, and the command
 // explains what to do if h has no other node.
-func (h history) keep() string {
+func (h history) keep() remedy.Step {
 	survivor := h[max(0, slices.IndexFunc(h, func(r *Report) bool { return !r.Witness }))].Name
-	return fmt.Sprintf("to keep this history, stop all nodes, and run on the machine of %s: arakoon cluster recover %[1]s --yes",
-		survivor)
+	return remedy.Do("to keep this history, stop all nodes, and run on the machine of %s: %s",
+		survivor, advice.Recover(survivor, "--yes"))
 }
 
 // conflicts reports the nodes that have stopped because two histories exist. If another node serves or has been
 // recovered, the choice has been made, and the stopped nodes only have to join it.
-func conflicts(c *Cluster) (all []Finding) {
+func conflicts(c *Cluster) (all []finding) {
 	histories := c.histories(func(r *Report) bool { return r.fence().Conflict && !r.fence().Yielded })
 	chosen := c.names(func(r *Report) bool {
 		return r == c.master() || r.Response != nil && (r.Response.Serving || len(r.Health().AwaitedVoters) > 0)
 	})
 	if len(histories) > 0 && len(chosen) == 0 {
-		all = append(all, Finding{Severity: Critical,
+		all = append(all, finding{Severity: Critical,
 			Summary: "The nodes have stopped, because they have committed conflicting histories. " +
 				"Either disks were rolled back to older copies, or the cluster was recovered twice",
-			Next: "keep all files, start every member so that all histories are listed below, and choose one. " +
+			Next: remedy.Do("keep all files, start every member so that all histories are listed below, and choose one. " +
 				"The updates that only another history holds are then lost. After a rollback, only the nodes that " +
 				"were not rolled back hold the updates that were acknowledged before it, although their history " +
-				"may be older or shorter"})
+				"may be older or shorter")})
 	}
 	for _, h := range histories {
-		f := Finding{Critical, h.String(), h.keep(), h.names()}
+		f := finding{Critical, h.String(), h.keep(), h.names()}
 		if len(chosen) > 0 {
 			f.Summary += ". A conflict has stopped it, and the cluster of " + chosen[0] + " may lack its updates"
 			f.Next = emptyAdvice(f.Nodes)
@@ -106,24 +107,24 @@ func conflicts(c *Cluster) (all []Finding) {
 
 // yieldedHistories reports the nodes that have stopped so that another history can continue. They may be a majority,
 // in which case emptying them would not restore the service.
-func yieldedHistories(c *Cluster) (all []Finding) {
+func yieldedHistories(c *Cluster) (all []finding) {
 	for _, h := range c.histories(func(r *Report) bool { return r.fence().Yielded }) {
-		next := emptyAdvice(h.names()) + ". " + advice.StopFirst
+		next := remedy.Do("%s. %s", emptyAdvice(h.names()), advice.StopFirst)
 		if c.master() == nil {
-			next = "first give the other history a master, with arakoon cluster recover on one of its nodes if it has " +
-				"lost its majority. Then " + emptyAdvice(h.names())
+			next = remedy.Do("first give the other history a master, with %s on one of its nodes if it has "+
+				"lost its majority. Then %s", advice.Recover(), emptyAdvice(h.names()))
 		}
 		summary := h.String() + ". It has yielded to another history, because it has acknowledged no update since the two parted"
 		if len(h[0].Response.Ancestors) > 0 {
 			summary += ". Its recovery may have kept earlier updates that the other history lacks"
 		}
-		all = append(all, Finding{Warning, summary, next, h.names()})
+		all = append(all, finding{Warning, summary, next, h.names()})
 	}
 	return all
 }
 
-func emptyAdvice(names []string) string {
-	return fmt.Sprintf("stop %s, move %s directories to a safe place, and start %s with empty ones",
+func emptyAdvice(names []string) remedy.Step {
+	return remedy.Do("stop %s, move %s directories to a safe place, and start %s with empty ones",
 		list(names), pluralize(names, "its", "their"), pluralize(names, "it", "them"))
 }
 
@@ -140,12 +141,12 @@ func (c *Cluster) waitingSurvivor() *clusterinfo.Membership {
 
 // awaitedVoters reports a converted, recovered or restored cluster that waits for its voters. That cluster has
 // acknowledged no update, so an old cluster that serves or holds more is the first choice.
-func awaitedVoters(c *Cluster) []Finding {
+func awaitedVoters(c *Cluster) []finding {
 	survivor := c.waitingSurvivor()
 	if survivor == nil {
 		return nil
 	}
-	f := Finding{Severity: Critical, Summary: c.describeWait(survivor), Nodes: survivor.Health.AwaitedVoters}
+	f := finding{Severity: Critical, Summary: c.describeWait(survivor), Nodes: survivor.Health.AwaitedVoters}
 	isFormer := func(r *Report) bool {
 		return r.Response != nil && slices.Contains(survivor.Ancestors, r.Response.Cluster)
 	}
@@ -154,16 +155,16 @@ func awaitedVoters(c *Cluster) []Finding {
 	switch {
 	case len(serving) > 0:
 		f.Summary += ". The former cluster still serves, with the master " + serving[0]
-		f.Next = "to keep all acknowledged updates, " + emptyAdvice(c.names(c.belongs)) + ". " + advice.StopFirst
+		f.Next = remedy.Do("to keep all acknowledged updates, %s. %s", emptyAdvice(c.names(c.belongs)), advice.StopFirst)
 	case len(ahead) > 0:
 		f.Summary += fmt.Sprintf(". It holds the data through instance %d, and lacks updates of the former cluster. %v",
 			survivor.Health.Applied, ahead[0])
-		f.Next = fmt.Sprintf("stop %s and keep its files. Then, %s. That keeps all that both histories hold. The following steps give up the "+
+		f.Next = remedy.Do("stop %s and keep its files. Then, %s. That keeps all that both histories hold. The following steps give up the "+
 			"updates that %s lacks: %s", list(c.names(c.belongs)), ahead[0].keep(), survivor.Source, c.joinAdvice(survivor))
 	default:
 		f.Next = c.joinAdvice(survivor)
 	}
-	return []Finding{f}
+	return []finding{f}
 }
 
 // describeWait states what the survivor waits for, and how far the copies of the awaited voters have come.
@@ -193,24 +194,26 @@ func (c *Cluster) copyProgress(r *Report) string {
 }
 
 // joinAdvice returns the steps that let the survivor serve.
-func (c *Cluster) joinAdvice(survivor *clusterinfo.Membership) string {
+func (c *Cluster) joinAdvice(survivor *clusterinfo.Membership) remedy.Step {
 	absent := c.names(func(r *Report) bool { return slices.Contains(survivor.Health.AwaitedVoters, r.Name) && !c.belongs(r) })
 	occupied := c.names(func(r *Report) bool {
 		return slices.Contains(absent, r.Name) && r.Response != nil && r.Response.Cluster != ""
 	})
-	next := "start " + list(absent) + " with empty directories, or with the files of an interrupted copy"
+	next := remedy.Do("start %s with %s", list(absent), advice.Option(
+		"empty directories, or with the files of an interrupted copy",
+		"unchanged directories after a conversion or an interrupted copy, and otherwise with empty ones"))
 	if len(survivor.Ancestors) > 0 && !survivor.Health.Forming {
-		next += ". If they have their old files and can reach " + survivor.Source + ", start them with those first, " +
-			"because they may hold more updates"
+		next = remedy.Do("%s. If they have their old files and can reach %s, start them with those first, "+
+			"because they may hold more updates", next, survivor.Source)
 	} else {
-		next += ". If they already serve without " + survivor.Source + ", as after going back to etcd, leave them " +
-			"unchanged and stop " + survivor.Source + " for good"
+		next = remedy.Do("%s. If they already serve without %s, as after going back to etcd, leave them "+
+			"unchanged and stop %[2]s for good", next, survivor.Source)
 	}
 	if len(occupied) > 0 {
-		next = fmt.Sprintf("%s %s other data. To keep the data of %s instead, %s",
+		next = remedy.Do("%s %s other data. To keep the data of %s instead, %s",
 			list(occupied), pluralize(occupied, "holds", "hold"), survivor.Source, emptyAdvice(occupied))
 	} else if len(absent) == 0 || survivor.Health.JoinsNeeded == 0 {
-		next = "wait. If a copy does not advance, read the log of its node"
+		next = remedy.Do("wait. If a copy does not advance, read the log of its node")
 	}
-	return next + ". " + advice.ServeAlone(survivor.Source)
+	return remedy.Do("%s. %s", next, advice.ServeAlone(survivor.Source))
 }

@@ -67,7 +67,7 @@ func TestVerdict_ThePageToleratesClientPortsThatRefuseTheCertificateOfEtcdsFlags
 	for i := range c.Nodes[1:] {
 		r := &c.Nodes[1+i]
 		r.Response = nil
-		r.Failure = (&certs.Error{Reason: certs.OwnRefused}).Error()
+		r.Err = &certs.Error{Reason: certs.OwnRefused}
 		r.AdminPort = 2379
 		r.ClientPort = 2379
 	}

@@ -8,61 +8,66 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/remedy"
 	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
 
-func noMaster(c *Cluster) []Finding {
+func noMaster(c *Cluster) []finding {
 	if c.master() != nil || c.Local.Fenced || c.waitingSurvivor() != nil {
 		return nil
 	}
 	m := c.membership()
 	election := (2 * slices.Max(c.leasePeriods())).Round(time.Second)
-	f := Finding{Severity: Critical, Summary: "There is no master, although a majority can vote",
-		Next: fmt.Sprintf("wait %s for an election, then check the messaging ports and the nodes' logs", Duration(election))}
+	f := finding{Severity: Critical, Summary: "There is no master, although a majority can vote",
+		Next: remedy.Do("wait %s for an election, then check the messaging ports and the nodes' logs", Duration(election))}
 	switch undecided, outage := c.undecided(), c.outage(c.linked); {
 	case c.silent():
 		f.Summary = "No node has reported its state"
-		f.Next = "check that the nodes are running, and that the addresses, cluster_id and TLS settings are correct"
+		f.Next = remedy.Do("check that the nodes are running, and that the addresses, cluster_id and TLS settings are correct")
 	case undecided != nil:
-		f.Summary, f.Next = splitNext("There is no master: " + undecided.Waiting)
+		f.describe(whyWaiting(undecided).After("There is no master: "))
 	case m.Voters == 0:
 		f.Summary = "There is no master: the cluster has not been bootstrapped, or this node has not joined it yet"
-		_, next := splitNext(c.Local.Health.Waiting)
-		f.Next = cmp.Or(next, "start all nodes of the cluster")
+		f.Next = whyWaiting(c.Local.Health).Next
+		if f.Next.IsZero() {
+			f.Next = remedy.Do("start all nodes of the cluster")
+		}
 	case outage == noMajority:
 		f.Summary = fmt.Sprintf("There is no master: %d of %d voters can vote, and a majority is %d",
 			len(c.names(c.ableToVote)), m.Voters, m.Needed)
 		f.Next = c.majorityAdvice()
 	case outage == noLinks:
 		f.Summary = "There is no master: enough voters are running, but they cannot reach each other"
-		f.Next = "repair the connections between their messaging ports. The cluster needs no recovery"
+		f.Next = remedy.Do("repair the connections between their messaging ports. The cluster needs no recovery")
 	case outage == onlyForced, outage == onlyWitnesses:
 		f.Summary = "There is no master: only " + listOr(c.names(c.mayLead)) + " may become master"
-		f.Next = "follow the advice about " + list(c.names(c.mayLead))
+		f.Next = remedy.Do("follow the advice about %s", list(c.names(c.mayLead)))
 	case c.Local.Health.StoppedByCall:
-		f.Summary, f.Next = splitNext("There is no master: " + c.Local.Health.Waiting)
+		f.describe(whyWaiting(c.Local.Health).After("There is no master: "))
 	}
-	return []Finding{f}
+	return []finding{f}
 }
 
 // otherClusters reports the nodes that may accept updates for a second cluster.
-func otherClusters(c *Cluster) (all []Finding) {
+func otherClusters(c *Cluster) (all []finding) {
 	for _, r := range c.Nodes {
 		switch m := r.Response; {
 		case m == nil || m.Cluster == "" || m.Fenced:
 		case c.replaced(m.Cluster):
-			all = append(all, Finding{Critical,
+			all = append(all, finding{Critical,
 				fmt.Sprintf("%s belongs to the former cluster %s and is not fenced yet", r.Name, m.Cluster),
-				"let it reach the messaging port of a recovered node, so that one of the two clusters stops. To give up " +
-					"the updates that only the former cluster has, stop the nodes of " + m.Cluster + " and keep their files",
+				remedy.Do("let it reach the messaging port of a recovered node, so that one of the two clusters stops. To give up "+
+					"the updates that only the former cluster has, stop the nodes of %s and keep their files", m.Cluster),
 				[]string{r.Name}})
 		case !c.belongs(&r) && !c.replaced(c.Local.Cluster):
-			all = append(all, Finding{Critical,
+			all = append(all, finding{Critical,
 				fmt.Sprintf("%s (%s) and %s (%s) belong to different clusters, and each may hold data that the other lacks",
 					r.Name, m.Cluster, c.Local.Source, c.Local.Cluster),
-				"decide which cluster to keep, stop the nodes of the other, move their directories to a safe place, " +
-					"and restart them with empty directories and the current configuration file", []string{r.Name}})
+				remedy.Do("decide which cluster to keep, stop the nodes of the other, move their directories to a safe place, "+
+					"and restart them with empty directories and %s",
+					advice.Option("the current configuration file", "--initial-cluster-state existing")),
+				[]string{r.Name}})
 		}
 	}
 	return all
@@ -99,47 +104,47 @@ func (c *Cluster) undecided() (found *clusterinfo.Health) {
 
 // majorityAdvice returns the next step for an operator when too few voters are available to form a
 // majority.
-func (c *Cluster) majorityAdvice() string {
+func (c *Cluster) majorityAdvice() remedy.Step {
 	repairing := c.names(func(r *Report) bool { return r.lacksVote() && r.Health().Vote == core.VoteDamaged.String() })
 	available := len(c.names(c.ableToVote)) + len(repairing)
 	if available >= c.membership().Needed {
-		return "wait while the damaged logs are repaired. If an entry cannot be recovered, this command will name its instance"
+		return remedy.Do("wait while the damaged logs are repaired. If an entry cannot be recovered, this command will name its instance")
 	}
 	absent := func(r *Report) bool { return r.Voter && !c.ableToVote(r) && !r.lacksVote() }
 	running := c.names(func(r *Report) bool {
 		return absent(r) && (r.Response == nil && r.Connected || c.belongs(r) && r.Response.Cluster != "")
 	})
 	if available+len(running) >= c.membership().Needed {
-		return "follow the advice about " + list(running) + pluralize(running, ", which is", ", which are") + " still running"
+		return remedy.Do("follow the advice about %s, which %s still running", list(running), pluralize(running, "is", "are"))
 	}
 	missing := c.names(func(r *Report) bool { return absent(r) && !slices.Contains(running, r.Name) })
 	yielded := c.names(func(r *Report) bool { return r.Voter && r.fence().Yielded })
 	if len(yielded) >= c.membership().Needed {
-		return "a majority has yielded to this history, so " + c.recoveryAdvice()
+		return remedy.Do("a majority has yielded to this history, so %s", c.recoveryAdvice())
 	}
 	if available+len(running)+len(missing) < c.membership().Needed {
-		return "find the disks that last voted (one may not be mounted). If they are lost, " + c.recoveryAdvice()
+		return remedy.Do("find the disks that last voted (one may not be mounted). If they are lost, %s", c.recoveryAdvice())
 	}
-	return "bring back " + list(missing) + pluralize(missing, ", with its own disk", ", each with its own disk") +
-		". If that is impossible, " + c.recoveryAdvice()
+	return remedy.Do("bring back %s, %s its own disk. If that is impossible, %s",
+		list(missing), pluralize(missing, "with", "each with"), c.recoveryAdvice())
 }
 
 // recoveryAdvice returns the step that continues the cluster without a majority. It names the running node that holds
 // the most, because the others may have no data at all.
-func (c *Cluster) recoveryAdvice() string {
+func (c *Cluster) recoveryAdvice() remedy.Step {
 	holders := c.filter(func(r *Report) bool { return c.belongs(r) && !r.Response.Fenced && !r.Health().NoCopy })
 	if len(holders) == 0 {
-		return "start any other member that may have a copy, because no running node has the data. If there is none, " +
-			advice.StartOver
+		return remedy.Do("start any other member that may have a copy, because no running node has the data. If there is none, %s",
+			advice.StartOver)
 	}
 	best := slices.MaxFunc(holders, func(a, b *Report) int { return cmp.Compare(a.Health().Applied, b.Health().Applied) })
-	return fmt.Sprintf(`stop %s and run arakoon cluster recover on it, which shows what may be lost: see "Loss of a `+
-		`majority" in docs/operations/recovery.md`, best.Name)
+	return remedy.Do(`stop %s and run %s on its machine, which shows what may be lost: see "Loss of a `+
+		`majority" in docs/operations/recovery.md`, best.Name, advice.Recover(best.Name))
 }
 
 // idleStandby reports a recovered cluster with fewer than three voters whose former voters are down while
 // other learners are running. The master promotes only former voters, so a standby site needs an operator.
-func idleStandby(c *Cluster) []Finding {
+func idleStandby(c *Cluster) []finding {
 	m := c.membership()
 	running := c.names(func(r *Report) bool {
 		return m.Find(r.Name) != nil && !r.Voter && !r.Joining && !r.Returning && c.belongs(r)
@@ -148,29 +153,29 @@ func idleStandby(c *Cluster) []Finding {
 	if c.master() == nil || m.Voters >= 3 || len(running) == 0 || len(down) == 0 {
 		return nil
 	}
-	return []Finding{{Warning,
+	return []finding{{Warning,
 		fmt.Sprintf("The recovered cluster has fewer than three voters, and %s %s running without a vote",
 			list(running), pluralize(running, "is", "are")),
-		fmt.Sprintf("if %s will not return, run arakoon member promote NODE for %s, and arakoon member remove NODE "+
-			"for %[1]s", list(down), list(running)), running}}
+		remedy.Do("if %s will not return, run %s for %s, and %s for %[1]s",
+			list(down), remedy.Command("arakoon member promote NODE"), list(running), removeMember("NODE")), running}}
 }
 
-func awaitedDatacentres(c *Cluster) (all []Finding) {
+func awaitedDatacentres(c *Cluster) (all []finding) {
 	for _, name := range c.masterHealth().Awaited {
 		next := "bring back a voter in that datacentre"
 		if running := c.names(func(r *Report) bool { return r.Voter && r.Datacentre == name && r.Response != nil }); running != nil {
 			next = "check the disk of " + list(running) + " and the connections to and from the master"
 		}
-		all = append(all, Finding{Severity: Critical, Summary: "Updates are waiting for datacentre " + name,
-			Next: next + ", or run arakoon cluster locality --waive " + name})
+		all = append(all, finding{Severity: Critical, Summary: "Updates are waiting for datacentre " + name,
+			Next: remedy.Do("%s, or run %s", next, remedy.Command("arakoon cluster locality --waive %s", name))})
 	}
 	return all
 }
 
-func waivedDatacentres(c *Cluster) (all []Finding) {
+func waivedDatacentres(c *Cluster) (all []finding) {
 	for _, name := range c.masterHealth().Waived {
-		all = append(all, Finding{Severity: Notice, Summary: "Datacentre " + name + " is waived: updates are acknowledged without it",
-			Next: "once it has caught up, run arakoon cluster locality --restore " + name})
+		all = append(all, finding{Severity: Notice, Summary: "Datacentre " + name + " is waived: updates are acknowledged without it",
+			Next: remedy.Do("once it has caught up, run %s", remedy.Command("arakoon cluster locality --restore %s", name))})
 	}
 	return all
 }
@@ -178,12 +183,12 @@ func waivedDatacentres(c *Cluster) (all []Finding) {
 // masterHealth returns the health reported by the master, falling back to that of the local node.
 func (c *Cluster) masterHealth() *clusterinfo.Health { return c.membership().Health }
 
-func membershipChange(c *Cluster) []Finding {
+func membershipChange(c *Cluster) []finding {
 	m := c.membership()
 	if !m.Changing {
 		return nil
 	}
-	f := Finding{Severity: Notice, Next: "wait, and do not restart other nodes. Run arakoon status NODE to see its progress"}
+	f := finding{Severity: Notice, Next: remedy.Do("wait, and do not restart other nodes. Run %s to see its progress", nodeStatus("NODE"))}
 	var changes []string
 	for _, member := range m.Members {
 		if member.Joining {
@@ -195,10 +200,10 @@ func membershipChange(c *Cluster) []Finding {
 		}
 	}
 	f.Summary = strings.TrimSuffix("A membership change is in progress: "+list(changes), ": ")
-	return []Finding{f}
+	return []finding{f}
 }
 
-func mixedVersions(c *Cluster) []Finding {
+func mixedVersions(c *Cluster) []finding {
 	var builds []string
 	for _, r := range c.Nodes {
 		if h := r.Health(); h != nil && !slices.Contains(builds, h.Build) {
@@ -212,13 +217,13 @@ func mixedVersions(c *Cluster) []Finding {
 		names := c.names(func(r *Report) bool { return r.Health() != nil && r.Health().Build == build })
 		builds[i] = build + " on " + list(names)
 	}
-	return []Finding{{Severity: Notice, Summary: "The nodes run different versions: " + strings.Join(builds, "; "),
-		Next: "finish the upgrade, one node at a time"}}
+	return []finding{{Severity: Notice, Summary: "The nodes run different versions: " + strings.Join(builds, "; "),
+		Next: remedy.Do("finish the upgrade, one node at a time")}}
 }
 
 // mixedLeasePeriods reports a change of the lease period that has not reached all nodes. The cluster
 // works in the meantime, with the period of whichever node is master.
-func mixedLeasePeriods(c *Cluster) []Finding {
+func mixedLeasePeriods(c *Cluster) []finding {
 	var groups []string
 	for _, period := range c.leasePeriods() {
 		if names := c.names(func(r *Report) bool { return r.leasePeriod() == period }); len(names) > 0 {
@@ -228,6 +233,7 @@ func mixedLeasePeriods(c *Cluster) []Finding {
 	if len(groups) < 2 {
 		return nil
 	}
-	return []Finding{{Severity: Notice, Summary: "The nodes use different lease periods: " + strings.Join(groups, "; "),
-		Next: "finish the change, by restarting one node at a time with the same configuration file"}}
+	return []finding{{Severity: Notice, Summary: "The nodes use different lease periods: " + strings.Join(groups, "; "),
+		Next: remedy.Do("finish the change, by restarting one node at a time with the same %s",
+			advice.Option("configuration file", "--election-timeout"))}}
 }

@@ -139,7 +139,7 @@ func (r *recorder) sampleNode(l *timeline.Track, n *node, now int64) {
 		state.Commit = uint64(st.Commit)
 		state.Applied = uint64(st.Applied)
 		state.Last = uint64(st.Last)
-		state.Waiting = advice.Waiting(&st)
+		state.Waiting = advice.Waiting(&st).String()
 		state.Durable.Checkpoint = uint64(st.Checkpoint)
 	}
 	if last := len(l.States) - 1; last >= 0 {
