@@ -559,3 +559,17 @@ func TestLocality_AMasterStaysOnlyWhereItsProposalsCanBeChosen(t *testing.T) {
 		require.Equal(t, k == 0, s.n.Role() == RoleMaster)
 	}
 }
+
+// A master that could neither fetch an entry nor get it chosen once campaigned again at once. It
+// won every time, because the lease grants to it kept the peer with the entry from campaigning.
+func TestLocality_AMasterWhoseProposalsCannotBeChosenLetsOthersCampaign(t *testing.T) {
+	s := newSoloOf(t, twoSites(), Restored{HardState: HardState{Promised: b1}})
+	s.hear(2, &Nack{B: Ballot{1, 1}, Commit: 1})
+	s.now = s.now.Add(testLease)
+	s.lead(Entry{1, b1, val("v")})
+	s.synced()
+	s.hear(2, &Chosen{B: s.n.Ballot(), Commit: 1})
+	require.GreaterOrEqual(t, s.n.CampaignsAt(), s.now.Add(2*testLease))
+	require.NotEqual(t, Never, s.n.CampaignsAt())
+	require.NotEqual(t, Never, s.n.learner.fetchDeadline, "it still tries to fetch the entry")
+}

@@ -58,11 +58,16 @@ type readiness struct {
 	// an operator made it step down. If it is Never, the restriction lasts until the node becomes
 	// master again or restarts. It is 0 if no operator has intervened.
 	declinedUntil Time
-	// failedBallots counts the ballots that a preferred master has started since it last committed
-	// an entry as master. Each one doubles the wait before it asks for leadership. Otherwise a node
-	// that cannot send large messages would repeatedly displace a working master.
+	// failedBallots counts the ballots that a preferred master has started since it last led for
+	// provenAfter lease periods, or gave up leadership voluntarily. Each one doubles the wait
+	// before it asks for leadership. Otherwise a node that cannot send large messages, or whose link
+	// keeps failing, would repeatedly displace a working master. Every new master restarts the client
+	// leases, so they would never expire.
 	failedBallots int
 }
+
+// provenAfter is the number of lease periods after which a preferred master's ballot counts as a success.
+const provenAfter = 10
 
 // maxPreferredBackoff limits how many times failed ballots double the time that a preferred master
 // waits before asking for leadership.
@@ -97,6 +102,7 @@ func (n *Node) wantsToLead() bool {
 // temporary is set, this lasts for one lease period, which gives a script time to start its
 // maintenance. Otherwise it lasts until the node has been master again or is restarted.
 func (n *Node) decline(temporary bool) {
+	n.election.readiness.failedBallots = 0
 	n.election.readiness.declinedUntil = Never
 	if temporary {
 		n.election.readiness.declinedUntil = n.now.Add(n.cfg.LeasePeriod)

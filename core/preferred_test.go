@@ -173,6 +173,28 @@ func TestWantsToLead_WaitsLongerAfterFailedTerms(t *testing.T) {
 	require.Equal(t, 100, s.n.election.readiness.failedBallots)
 	s.synced()
 	s.hear(1, &Accepted{B: s.n.Ballot(), Through: s.n.Last()})
+	require.Equal(t, 100, s.n.election.readiness.failedBallots)
+	s.step(DropMaster{})
+	require.Zero(t, s.n.election.readiness.failedBallots, "a voluntary step-down is not a failure")
+}
+
+// A preferred node whose link kept failing committed one entry in each of its ballots, and so never
+// waited any longer. The client leases restarted with each new master and never expired.
+func TestWantsToLead_OnlyALastingTermEndsTheBackOff(t *testing.T) {
+	s := preferred(t)
+	s.lead()
+	s.synced()
+	s.hear(1, &Accepted{B: s.n.Ballot(), Through: s.n.Last()})
+	leadFor := func(periods int) {
+		for range 5 * periods {
+			s.hear(1, &HeartbeatReply{B: s.n.Ballot(), Round: s.n.lease.round, Granted: true, Promised: s.n.Ballot()})
+			s.wait(testLease / 5)
+		}
+		require.Equal(t, RoleMaster, s.n.Role())
+	}
+	leadFor(provenAfter - 1)
+	require.Equal(t, 1, s.n.election.readiness.failedBallots)
+	leadFor(2)
 	require.Zero(t, s.n.election.readiness.failedBallots)
 }
 

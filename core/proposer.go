@@ -279,7 +279,6 @@ func (n *Node) advanceCommit() {
 	if !moved {
 		return
 	}
-	n.election.readiness.failedBallots = 0
 	if n.proposer.commitNoticeAt == Never {
 		n.proposer.commitNoticeAt = n.now.Add(CommitNoticeDelay)
 	}

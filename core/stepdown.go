@@ -19,10 +19,15 @@ type ballotBump struct {
 // permanently leaves its ballot, catches up as a follower, and only then campaigns again.
 //
 // If the peer fails to deliver the entries, the master stays if it recovered those instances during its
-// election and can still get them chosen in this ballot.
+// election and can still get them chosen in this ballot. If it cannot get them chosen, it backs off. Otherwise
+// it would win and leave one ballot after another, and its leases would keep that peer from being elected.
 func (n *Node) onHigherCommit(from Seat, commit Instance) {
 	n.notePeerCommit(from, commit)
-	if n.withholdsEntries(from) && commit < n.proposer.barrier && n.canChoose() {
+	if n.withholdsEntries(from) && commit < n.proposer.barrier {
+		if !n.canChoose() {
+			n.stepDownAndBackOff()
+			n.notePeerCommit(from, commit) // starts a Fetch now that this node is no longer master
+		}
 		return
 	}
 	n.leaveForHigherBallot()
@@ -128,6 +133,9 @@ func (n *Node) tickMaster() {
 		// responds to them when it applies their instances.
 		n.proposer.carried = n.proposer.carried[:0]
 		n.lease.stepDownAt = min(n.lease.stepDownAt, n.now.Add(n.cfg.LeasePeriod))
+		if n.now >= n.election.startedAt.Add(provenAfter*n.cfg.LeasePeriod) {
+			n.election.readiness.failedBallots = 0
+		}
 	}
 	n.fillToBoundary()
 	if n.tickHandOver() {

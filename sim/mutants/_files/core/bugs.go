@@ -45,6 +45,7 @@ var (
 	BugReleaseRegrants        = bug("release-regrants", "test TestRelease_IsNeverGrantedAgain", "", "a node grants a lease to a ballot that has already been released")
 	BugHandOverBeforeCaughtUp = bug("handover-before-caught-up", "seed 7", "spec-step", "a master transfers leadership before its successor has all entries")
 	BugPreferredThrashes      = bug("preferred-thrashes", "scenario preferred", "", "preferred masters keep taking leadership from each other without delay")
+	BugShortTermCounts        = bug("short-term-counts", "test TestWantsToLead_OnlyALastingTermEndsTheBackOff", "", "a preferred master ends its back-off as soon as it has committed an entry")
 	BugWitnessStands          = bug("witness-stands", "seed 172", "eligible-master", "a witness campaigns for election")
 	BugForcedIgnored          = bug("forced-ignored", "scenario forced", "", "all nodes campaign although a forced master is configured")
 
@@ -365,6 +366,7 @@ var (
 	BugPrepareQueued         = bug("prepare-queued", "schedule", "bounded-resources", "a candidate with a slow disk queues another Prepare on every retry")
 	BugAllAwaitSnapshots     = bug("all-await-snapshots", "scenario short-frames", "", "a node that waits for a snapshot from an unresponsive peer does not campaign, even if there is no master")
 	BugMostChosenAsked       = bug("most-chosen-asked", "test TestRebuild_AsksAllInTurn", "", "a node that rebuilds its store never requests a snapshot from peers with a lower commit index than its own")
+	BugStuckMasterReturns    = bug("stuck-master-returns", "test TestLocality_AMasterWhoseProposalsCannotBeChosenLetsOthersCampaign", "", "a master that can neither fetch an entry nor get it chosen campaigns again without a back-off")
 	BugNeverGivesWay         = bug("never-gives-way", "schedule", "liveness", "a master that cannot send chosen entries to its followers does not step down, although their logs contain those entries")
 	BugReadersGoBack         = bug("readers-go-back", "schedule", "linearizable", "local reads return an older state after a snapshot replaces a diverged store")
 )
