@@ -98,7 +98,7 @@ type Options struct {
 	// newest protocol version.
 	OldVersion int
 	// HoldVersion makes the processes that OldVersion selects run the current binary and hold the previous
-	// protocol version. No seed sets it.
+	// protocol version.
 	HoldVersion bool
 
 	// ClockError is the maximum error of a clock's rate, in parts per million. A lease is safe up

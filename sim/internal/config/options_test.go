@@ -106,7 +106,7 @@ func TestSwarmReachesEverything(t *testing.T) {
 	}
 	require.Equal(t, FaultSet(1<<SlotFaults)-1, all)
 	for name, values := range seen {
-		neverDrawn := name == "no-spec" || name == "observable" || name == "hold-version"
+		neverDrawn := name == "no-spec" || name == "observable"
 		require.Equal(t, neverDrawn, len(values) == 1, "option %s has the values %v", name, values)
 	}
 }
