@@ -67,6 +67,56 @@ func TestFairTurns_CountsFromTheEndOfTheFirstCatchUp(t *testing.T) {
 	require.Equal(t, caughtUp, follower.start.until, "a node that loses its state is not excused")
 }
 
+func TestFlowControl_MeasuresAgainstTheCommitIndexOnlyUntilANodeHasKeptUp(t *testing.T) {
+	for _, c := range []struct {
+		name              string
+		keptUp            bool
+		chosen, published bool // whether the next instance reached that stage long ago
+		mayRefuse         bool
+	}{
+		{name: "a starting node trails the commit index", chosen: true, mayRefuse: true},
+		{name: "a starting node trails nothing"},
+		{name: "a node that has kept up trails only the commit index", keptUp: true, chosen: true},
+		{name: "a node that has kept up trails the master", keptUp: true, chosen: true, published: true, mayRefuse: true},
+	} {
+		s := newStage(stage.Options(3))
+		master := inspect(s.Boot())
+		follower := inspect(s.Others(master.Node)[0])
+		follower.start.keptUp = c.keptUp
+		longAgo := s.Now
+		s.Now += int64(follower.DiskTimeout())
+		next := int(follower.Replica.Reads().Applied()) + 1
+		master.checker.overload = overloadState{
+			master:    master,
+			chosen:    slices.Repeat(arrivals{oracle.Pick(c.chosen, longAgo, s.Now)}, next),
+			published: slices.Repeat(arrivals{oracle.Pick(c.published, longAgo, s.Now)}, next),
+		}
+		follower.checkOverloadError(justArrived(follower), replica.ErrBehind)
+		require.Equal(t, c.mayRefuse, s.Found() == nil, c.name)
+	}
+}
+
+func TestFlowControl_AProcessThatHasKeptUpIsNotExcusedAgain(t *testing.T) {
+	s := newStage(stage.Options(3))
+	master := s.Boot()
+	s.Opts.Greedy = 1 // the bounds on delays apply only under overload
+	s.Opts.HeavyWork = 1
+	s.Opts.Ranges = false
+	s.Wait(10)
+	follower := inspect(s.Others(master)[0])
+	require.True(t, follower.start.keptUp)
+
+	s.Crash(master)
+	s.Crash(s.Others(master)[1])
+	s.Wait(100)
+	require.True(t, follower.Status().Behind)
+	s.StartNode(master)
+	for range 100 {
+		s.Wait(1)
+		require.True(t, follower.start.keptUp)
+	}
+}
+
 func TestFairTurns_ExcusesOnlyANodeWithAPromiseAboveTheMastersBallot(t *testing.T) {
 	s := newStage(stage.Options(3))
 	master := inspect(s.Boot())
@@ -454,6 +504,17 @@ var exceptionCases = []oracle.ExceptionCase{
 			m.snapshots.source.TransferEnded(0, &st)
 			return m.checkFetch(1, &st)
 		}),
+	onStage(exception.RepairTransfer, "the damage has been repaired", "right after a failed", 3,
+		func(_ *stage.Stage, m *node, within bool) *oracle.Violation {
+			m.SetDamaged(true)
+			m.SetDamaged(within)
+			return checkRepeatedFetch(m)
+		}),
+	onStage(exception.RepairTransfer, "the corrupt disk is that of the source", "right after a failed", 3,
+		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
+			oracle.Pick(within, m.Node, s.Others(m.Node)[0]).SetDamaged(true)
+			return checkRepeatedFetch(m)
+		}),
 	onStage(exception.BusyQueue, "the update is starved", "has not responded", 1,
 		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
 			return waitInQueue(s, m, maxWaiting(s.World)-oracle.Pick(within, 1, 0), 0)
@@ -500,6 +561,15 @@ func justArrived(n *node) *cluster.Request {
 	r := &cluster.Request{Taken: n.W.Now}
 	r.Arrived = n.ClockFn()
 	return r
+}
+
+// checkRepeatedFetch checks a Fetch to the peer whose transfer has just failed, by a node that reports no repair.
+func checkRepeatedFetch(n *node) *oracle.Violation {
+	var st replica.Status
+	source := stage.Of(n.W).Others(n.Node)[0].Seat
+	n.snapshots.source.From = source
+	n.snapshots.source.TransferEnded(0, &st)
+	return n.checkFetch(source, &st)
 }
 
 // waitInQueue checks an update that has waited beyond its deadline, while the master has applied the given
