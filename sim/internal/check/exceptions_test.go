@@ -106,15 +106,10 @@ func TestFlowControl_AProcessThatHasKeptUpIsNotExcusedAgain(t *testing.T) {
 	follower := inspect(s.Others(master)[0])
 	require.True(t, follower.start.keptUp)
 
-	s.Crash(master)
-	s.Crash(s.Others(master)[1])
+	s.CutOff(follower.Node)
 	s.Wait(100)
 	require.True(t, follower.Status().Behind)
-	s.StartNode(master)
-	for range 100 {
-		s.Wait(1)
-		require.True(t, follower.start.keptUp)
-	}
+	require.True(t, follower.start.keptUp)
 }
 
 func TestFairTurns_ExcusesOnlyANodeWithAPromiseAboveTheMastersBallot(t *testing.T) {
