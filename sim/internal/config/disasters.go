@@ -7,8 +7,7 @@ import (
 )
 
 // focusedDisasters configures a small run in which a majority is rolled back or lost, together with
-// one other kind of fault. The cluster has one to five nodes, and its members may change. In some
-// runs, nodes hold the previous protocol version.
+// one other kind of fault. The cluster has one to five nodes, and its members may change.
 func focusedDisasters(o *Options, s *choice.Stream) {
 	o.onlyFaults(choice.Pick(s, FaultRestart, FaultPower, FaultIsolate, FaultIsolateMaster, FaultPauseMaster, FaultDropMaster, FaultVotes, FaultAccepts))
 	o.Fault = choice.Pick(s, 0, 300_000, choice.Million)
@@ -48,9 +47,5 @@ func focusedDisasters(o *Options, s *choice.Stream) {
 		o.Faults = o.Faults.With(FaultAdd)
 		o.Fault = choice.Million
 		o.Rates[FaultRollbackMost] = 100_000
-	}
-	if s.Below(5) == 0 {
-		o.HoldVersion = true
-		o.OldVersion = choice.Pick(s, 500_000, 900_000)
 	}
 }

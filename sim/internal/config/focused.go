@@ -254,7 +254,14 @@ var FocusedPresets = []preset{
 			o.Wide = true
 		}
 	}},
-	{"bare disasters", focusedDisasters},
+	// In a fifth of these runs, nodes hold the previous protocol version.
+	{"bare disasters", func(o *Options, s *choice.Stream) {
+		focusedDisasters(o, s)
+		if s.Below(5) == 0 {
+			o.HoldVersion = true
+			o.OldVersion = choice.Pick(s, 500_000, 900_000)
+		}
+	}},
 	{"bare archive", focusedArchive},
 	// Clients of the Lock service abandon and repeat their calls while nodes fail.
 	{"bare locks", func(o *Options, s *choice.Stream) {
