@@ -69,6 +69,10 @@ func (c *Config) ApplyVariables(environ []string, given func(flag string) bool) 
 			l.checkVariable(e, given)
 			s.Entries = append(s.Entries, e)
 			names = append(names, name)
+		} else if value != "" && hasMisspelledPrefix(name) {
+			text := "the variable has no effect, because the name of an option's variable begins with " + VariablePrefix
+			l.warnings = append(l.warnings, Warning{Line: len(names), Text: text})
+			names = append(names, name)
 		}
 	}
 	if l.err == nil {
@@ -81,6 +85,14 @@ func (c *Config) ApplyVariables(environ []string, given func(flag string) bool) 
 		return nil, &Error{File: names[e.Line], Cause: e.Cause, Next: e.Next, Code: e.Code}
 	}
 	return l.warnings, nil
+}
+
+// hasMisspelledPrefix reports whether a variable that lacks VariablePrefix was probably meant to set an option. That is
+// no reason to refuse it, because the command line and the services of Kubernetes have similar names.
+func hasMisspelledPrefix(name string) bool {
+	rest, found := strings.CutPrefix(name, "ARAKOON_")
+	o := honouredOption(strings.ToLower(rest))
+	return found && (strings.HasPrefix(rest, "OPT") || o != nil && o.Variable() != "")
 }
 
 // checkVariable rejects a variable that would have no effect, or that would override a flag. A file gets only a

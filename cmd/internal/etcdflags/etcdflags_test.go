@@ -108,6 +108,13 @@ func TestFlagsWithoutAnEffectOnlyWarn(t *testing.T) {
 	}
 }
 
+func TestATokenLifetimeWithoutAUnitIsRefusedAsInEtcd(t *testing.T) {
+	_, _, err := translated(t, "--auth-token jwt,ttl=30")
+	assert.ErrorContains(t, err, "ttl must be a duration")
+	_, _, err = translated(t, "--auth-token jwt,ttl=")
+	assert.NoError(t, err)
+}
+
 func TestTLSIsChosenForEachClientURL(t *testing.T) {
 	cfg, _, err := translated(t, "--cert-file c --key-file k --trusted-ca-file ca --auth-token jwt,ttl=10m "+
 		"--listen-client-urls http://127.0.0.1:1,https://a:2,unix:///s,unixs://t --listen-client-http-urls https://a:3")

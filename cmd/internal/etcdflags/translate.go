@@ -142,7 +142,10 @@ func (s *settings) tokenTTL() time.Duration {
 	s.warn("--%s: only ttl is used, because Arakoon issues its own tokens", name)
 	for _, option := range options {
 		if text, found := strings.CutPrefix(option, "ttl="); found {
-			ttl, _ := time.ParseDuration(text) // etcd too uses the default instead of an invalid value
+			ttl, err := time.ParseDuration(cmp.Or(text, "0"))
+			if err != nil {
+				s.fail(name, "ttl must be a duration with a unit, such as 5m")
+			}
 			return within(s, name, max(ttl, 0), time.Second, 1e9*time.Second)
 		}
 	}

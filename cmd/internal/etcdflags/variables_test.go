@@ -1,6 +1,7 @@
 package etcdflags
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -62,6 +63,19 @@ func TestAVariableThatCannotTakeEffectIsRefusedByName(t *testing.T) {
 		name, _, _ := strings.Cut(setting, "=")
 		assert.ErrorContains(t, err, config.VariablePrefix+name+": ", setting)
 		assert.ErrorContains(t, err, want, setting)
+	}
+}
+
+func TestAMisspelledPrefixGetsAWarningButOtherProgramsVariablesDoNot(t *testing.T) {
+	for name, want := range map[string]int{
+		"ARAKOON_OPTIONS_BACKUP_DESTINATION": 1, "ARAKOON_MAX_PROTOCOL_VERSION": 1,
+		"ARAKOON_SERVICE_HOST": 0, "ARAKOON_PORT": 0, "ARAKOON_CLIENT_PORT": 0, "ARAKOON_ETCD_PORT": 0,
+		"ARAKOON_CLUSTER": 0, "ARAKOON_TLS_CERT": 0, "MASTER": 0,
+	} {
+		cfg, warnings, err := translated(t, "", name+"=8")
+		require.NoError(t, err, name)
+		assert.Zero(t, cfg.MaxProtocolVersion, name)
+		assert.Equal(t, want, strings.Count(fmt.Sprint(warnings), name+": the variable has no effect"), name)
 	}
 }
 
