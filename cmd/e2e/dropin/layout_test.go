@@ -149,6 +149,22 @@ func TestConversionRefusesALinkToAnotherVolume(t *testing.T) {
 	m.requireRefusal("is a link to")
 }
 
+func TestConversionRefusesAMountPointBeforeItChangesAnything(t *testing.T) {
+	m := stoppedSite(t, etcdcluster.Current, 1).members[0]
+	if _, err := harness.Output("", "unshare", "--map-root-user", "--mount", "mount", "--bind", m.dir, m.dir); err != nil {
+		harness.Skip(t, "this test needs to mount a directory in a user namespace: %v", err)
+	}
+	const wrapper = `#!/bin/sh
+exec unshare --map-root-user --mount sh -c 'mount --bind "$VOLUME" "$VOLUME" && exec "$BINARY" etcd'
+`
+	m.binary = filepath.Join(t.TempDir(), "wrapper")
+	require.NoError(t, os.WriteFile(m.binary, []byte(wrapper), 0o755))
+	for _, volume := range []string{m.memberDir(), m.memberDir("snap"), m.memberDir("wal")} {
+		m.env = append(m.env, "PATH="+os.Getenv("PATH"), "BINARY="+harness.Binary(t), "VOLUME="+volume)
+		m.requireRefusal(volume + " is a mount point")
+	}
+}
+
 // This is the state after a crash between the rename of etcd's directory and the creation of the placeholder.
 func TestEtcdRefusesADirectoryInTheMiddleOfAConversion(t *testing.T) {
 	forEachRelease(t, func(t *testing.T, release etcdcluster.Release) {

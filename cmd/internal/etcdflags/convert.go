@@ -3,11 +3,13 @@ package etcdflags
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/cmd/internal/backupcmd"
@@ -53,10 +55,9 @@ func (c *conversion) run(ctx context.Context) error {
 	path := filepath.Join(s.dataDir(), recovery.DisabledEtcdDir)
 	if !c.disabled {
 		path = filepath.Join(s.dataDir(), recovery.EtcdDir)
-	}
-	if target, err := os.Readlink(path); err == nil && !c.disabled {
-		return fmt.Errorf("%s is a link to %s, and the converted data would not be on that volume. Next: pass a "+
-			"--data-dir on that volume that contains the directory under the name member", path, target)
+		if err := checkVolumes(path); err != nil {
+			return err
+		}
 	}
 	progress := func(step recovery.Step, _, _ int64) error {
 		c.reportStep(stepNames[step])
@@ -96,6 +97,24 @@ func (c *conversion) run(ctx context.Context) error {
 	}
 	rc.Log = c.log
 	return c.exchange(ctx, state, rc, inFlags)
+}
+
+// checkVolumes returns an error if renaming etcd's directory at path would not set its data aside for good. A mount
+// point cannot be renamed. One within the directory can, but the next boot would mount etcd's files among the node's.
+func checkVolumes(path string) error {
+	if target, err := os.Readlink(path); err == nil {
+		return fmt.Errorf("%s is a link to %s, and the converted data would not be on that volume. Next: pass a "+
+			"--data-dir on that volume that contains the directory under the name member", path, target)
+	}
+	for _, dir := range []string{path, filepath.Join(path, "snap"), filepath.Join(path, "wal")} {
+		// Renaming "." always fails, but Linux first compares the mounts. Device numbers would not reveal a bind mount.
+		if info, err := os.Lstat(dir); err == nil && info.IsDir() && errors.Is(syscall.Rename(dir+"/.", dir), syscall.EXDEV) {
+			return fmt.Errorf("%s is a mount point, but the conversion must rename member with all its contents. Next: mount "+
+				"that volume at --data-dir, and move its files to the same paths below member. If it holds only wal, mount it "+
+				"outside member, and pass that path as --wal-dir", dir)
+		}
+	}
+	return nil
 }
 
 // exchange offers the directory to the other members and probes them, until the node has a cluster to start in.
