@@ -132,3 +132,21 @@ func TestAConvertedClusterIsBackedUpRestoredAndRecoveredWithoutAFile(t *testing.
 	require.Equal(t, "app/key\nkept", s.must(last, root, "get app/key"))
 	await("backup: running", "status")
 }
+
+func TestARecoveryNoticesAForgottenOrMistypedLogDirectory(t *testing.T) {
+	m := newMembers(t, 1, "http", "http")[0]
+	withoutLog := m.flags()
+	m.set("WAL_DIR=" + m.dir + " log")
+	start(m)
+	m.etcdctl("put", "key", "value")
+	signalAndWait(syscall.SIGTERM, m)
+
+	out, _ := runWith(t, nil, append([]string{"cluster", "recover", "--"}, withoutLog...)...)
+	require.Contains(t, out, "If the member runs with --wal-dir")
+
+	mistyped := m.dir + " lgo"
+	out, err := runWith(t, m.env, "cluster", "recover", "--clone", "--", "--wal-dir", mistyped)
+	require.Error(t, err)
+	require.Contains(t, out, mistyped+" does not exist")
+	require.NoDirExists(t, mistyped)
+}

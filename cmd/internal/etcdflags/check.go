@@ -237,10 +237,3 @@ func (s *settings) lockOutEtcd(log *slog.Logger) error {
 	}
 	return err
 }
-
-// inContainer reports whether the process runs under Kubernetes, Docker or Podman, or is the first of its container.
-func inContainer() bool {
-	_, docker := os.Stat("/.dockerenv")
-	_, podman := os.Stat("/run/.containerenv")
-	return docker == nil || podman == nil || os.Getenv("KUBERNETES_SERVICE_HOST") != "" || os.Getpid() == 1
-}

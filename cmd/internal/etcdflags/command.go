@@ -61,7 +61,7 @@ docs/reference/configuration.md for which etcd has no flag.`,
 			defer func() { _ = syscall.Rmdir(filepath.Join(s.dataDir(), recovery.EtcdDir)) }() // fails unless it is empty
 			without := s.list("bootstrap-without")
 			return serve.RunNode(a, &serve.NodeOptions{Name: cfg.Nodes[0].Name, Without: without, Etcd: &serve.EtcdOptions{
-				Config: cfg, Warnings: s.warnings, Container: inContainer(),
+				Config: cfg, Warnings: s.warnings,
 				LogToStdout: slices.Contains(s.list("log-outputs"), "stdout"),
 				BeforeStart: func(log *slog.Logger) (func() error, error) { return s.beforeStart(a, cfg, log) },
 			}})

@@ -18,6 +18,7 @@ import (
 type Stopped struct {
 	DataDir string   // overrides the data directory in Flags and in the environment
 	Flags   []string // etcd's flags
+	Create  bool     // Initial creates the member's directories and self-signed certificates
 }
 
 // InEnvironment reports whether etcd's variables specify a member.
@@ -56,8 +57,7 @@ func (m Stopped) Current() (*config.Config, error) {
 		"correct, append -- and the member's flags, including --initial-cluster and any --wal-dir", s.dataDir())
 }
 
-// Initial is like Current for the first member of a new cluster, whose members are those of --initial-cluster. It creates
-// the member's directories.
+// Initial is like Current for the first member of a new cluster, whose members are those of --initial-cluster.
 func (m Stopped) Initial() (*config.Config, error) {
 	s, cfg, err := m.translate(os.Environ())
 	if err != nil {
@@ -67,6 +67,9 @@ func (m Stopped) Initial() (*config.Config, error) {
 	if !s.changed("initial-cluster") {
 		return nil, term.UsageErrorf("the members of the new cluster are unknown. Next: append -- and the flags of this " +
 			"member, or set its ETCD_ variables. --initial-cluster must list every member, even if there is only one")
+	}
+	if !m.Create {
+		return cfg, nil
 	}
 	return cfg, s.createFiles()
 }

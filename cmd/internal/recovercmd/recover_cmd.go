@@ -127,7 +127,7 @@ func recoverCluster(ctx context.Context, a *term.App, args []string, f *recoverF
 	if err != nil {
 		return err
 	}
-	if err := serve.CheckRoot(n); err != nil { // only a dry run gets here
+	if err := serve.CheckRootForRecovery(n); err != nil { // only a dry run gets here
 		a.PrintWarnings([]string{"--yes will be refused, because " + err.Error()})
 	}
 	report := &recoverReport{app: a, cfg: cfg, node: n, flags: f}
@@ -168,6 +168,10 @@ func recoverCluster(ctx context.Context, a *term.App, args []string, f *recoverF
 		return err
 	}
 	defer report.plan.Close()
+	if n.EtcdFlags && n.TLogDir == n.Home && report.plan.Findings[0].Node == "" {
+		a.PrintWarnings([]string{n.Home + " has no readable log. If the member runs with --wal-dir, pass that flag after --. " +
+			"A recovery without it omits the updates in that log, and the member then refuses to start"})
+	}
 	return report.run(ctx)
 }
 
@@ -312,7 +316,8 @@ func askMembers(
 	responses, err := members.AskBeforeRecovery(ctx, cfg, logged)
 	if errors.Is(err, survey.ErrUndetermined) {
 		err = fmt.Errorf("%w while %w. That node may belong to a majority that serves, so pass --tls-ca-cert, --tls-cert and "+
-			"--user if it requires them. Only if arakoon status shows no master, stop all nodes and repeat this command", refusal, err)
+			"--user if it requires them. Only if arakoon status shows no master, stop all nodes and repeat this command. "+
+			"If a node hangs, kill its process or power off its machine", refusal, err)
 	}
 	return responses, err
 }
@@ -375,7 +380,7 @@ func survivorFiles(dirs *offline.Directories, n *config.Node, writable bool) (re
 	if err != nil || !writable {
 		return recovery.Source{Label: n.Home, Files: files}, err
 	}
-	if err := cmp.Or(serve.CheckDirs(n), serve.CheckRoot(n)); err != nil {
+	if err := cmp.Or(serve.CheckDirs(n), serve.CheckRootForRecovery(n)); err != nil {
 		return recovery.Source{}, err
 	}
 	serve.UnlinkWitnessStore(n)

@@ -40,6 +40,7 @@ type restoreFlags struct {
 // RestoreCommand returns the command "arakoon restore".
 func RestoreCommand(a *term.App) *cobra.Command {
 	var f restoreFlags
+	f.member.Create = true
 	c := &cobra.Command{
 		Use:   "restore [SOURCE] [-- ETCD_FLAGS]",
 		Short: "Create a new cluster from a backup",
@@ -156,6 +157,9 @@ func restore(ctx context.Context, a *term.App, location string, f *restoreFlags)
 	files, err := r.founderFiles(&dirs)
 	if err != nil {
 		return err
+	}
+	if serve.CheckRoot(r.node) != nil { // only in a container, where an empty volume does not show who runs the member
+		a.PrintWarnings([]string{"the restored files belong to root. If the member runs as another user, make that user their owner with chown -R"})
 	}
 	if location == "" && r.node.EtcdFlags {
 		if location = r.cfg.BackupDestination; location == "" {

@@ -18,9 +18,6 @@ type EtcdOptions struct {
 	Config      *config.Config
 	Warnings    []string // logged at startup
 	LogToStdout bool     // the console sink is standard output instead of standard error
-	// Container lets root use directories that other users can change, with a warning. etcd's image runs as
-	// root, and its volumes are often writable by everyone or belong to a user of the host.
-	Container bool
 	// BeforeStart is called once the log is open, and may change Config. If ready is not nil, it is called
 	// when the node becomes ready.
 	BeforeStart func(*slog.Logger) (ready func() error, err error)

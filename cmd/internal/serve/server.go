@@ -26,7 +26,6 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/etcd"
 	"github.com/openvstorage/arakoon-go/realnet/node"
-	"github.com/openvstorage/arakoon-go/realnet/safepath"
 	"github.com/openvstorage/arakoon-go/realnet/server"
 )
 
@@ -111,9 +110,7 @@ func RunNode(a *term.App, o *NodeOptions) error {
 		return err
 	}
 	warning, err := CheckRootAtStart(n)
-	if errors.Is(err, safepath.ErrUntrusted) && o.Etcd != nil && o.Etcd.Container {
-		warning = err.Error()
-	} else if err != nil {
+	if err != nil {
 		return err
 	}
 	o.Name = n.Name

@@ -134,20 +134,43 @@ func UnlinkWitnessStore(n *config.Node) {
 	}
 }
 
-// CheckRootAtStart is like CheckRoot, but returns only a warning for a node whose log belongs to root.
-// Release 0.2.0 ran such nodes, for example on a container's volume, and an upgrade must not stop them.
+// CheckRootAtStart is like CheckRoot, but returns only a warning in two cases. One is a node whose log belongs to root.
+// Release 0.2.0 ran such nodes, and an upgrade must not stop them. The other is a node with etcd's flags in a container.
+// etcd's image runs as root, and its volumes are often writable by everyone or belong to a user of the host.
 func CheckRootAtStart(n *config.Node) (warning string, err error) {
 	err = CheckRoot(n)
-	if !errors.Is(err, safepath.ErrUntrusted) {
-		return "", err
-	}
-	segments, _ := filepath.Glob(filepath.Join(n.TLogDir, "*.tlog")) // without a match, the node is refused
-	for _, path := range segments {
-		if info, statErr := os.Lstat(path); statErr == nil && term.OwnerOf(info) == 0 {
-			return err.Error(), nil
-		}
+	if errors.Is(err, safepath.ErrUntrusted) && (slices.Contains(logOwners(n), 0) || n.EtcdFlags && inContainer()) {
+		return err.Error(), nil
 	}
 	return "", err
+}
+
+// CheckRootForRecovery is like CheckRoot for a command that replaces the files of a stopped node. It accepts a node
+// with etcd's flags in a container, as CheckRootAtStart does, unless the log shows that another user runs that node.
+func CheckRootForRecovery(n *config.Node) error {
+	err := CheckRoot(n)
+	runByUser := slices.ContainsFunc(logOwners(n), func(uid int) bool { return uid != 0 })
+	if errors.Is(err, safepath.ErrUntrusted) && n.EtcdFlags && inContainer() && !runByUser {
+		return nil
+	}
+	return err
+}
+
+func logOwners(n *config.Node) (uids []int) {
+	segments, _ := filepath.Glob(filepath.Join(n.TLogDir, "*.tlog")) // an invalid pattern matches nothing
+	for _, path := range segments {
+		if info, err := os.Lstat(path); err == nil {
+			uids = append(uids, term.OwnerOf(info))
+		}
+	}
+	return uids
+}
+
+// inContainer reports whether the process runs under Kubernetes, Docker or Podman, or is the first of its container.
+func inContainer() bool {
+	_, docker := os.Stat("/.dockerenv")
+	_, podman := os.Stat("/run/.containerenv")
+	return docker == nil || podman == nil || os.Getenv("KUBERNETES_SERVICE_HOST") != "" || os.Getpid() == 1
 }
 
 // CheckRoot returns an error if the process runs as root and another user controls one of the node's
