@@ -16,6 +16,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
+	"github.com/openvstorage/arakoon-go/core/remedy"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
@@ -330,7 +331,7 @@ func (c *cluster) awaitProblem(n *node, state core.ArchiveState, text string) {
 	c.t.Helper()
 	c.within(20*time.Second, "a report of "+text, func() bool {
 		s := n.status()
-		return s.State == state && strings.Contains(s.Problem, text)
+		return s.State == state && strings.Contains(remedy.Message{Problem: s.Problem, Next: s.Next}.String(), text)
 	})
 }
 
