@@ -16,6 +16,8 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/internal/dump"
 	"github.com/openvstorage/arakoon-go/cmd/internal/prove"
 	"github.com/openvstorage/arakoon-go/cmd/internal/term"
+	"github.com/openvstorage/arakoon-go/core/remedy"
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
@@ -44,9 +46,9 @@ To continue the cluster from these files, use "arakoon cluster recover".`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if connect.ConfigPath(a) == "" {
-				return term.UsageErrorf(
-					"no configuration file specified: pass --config FILE, which lists the nodes' directories, " +
-						"or --cluster NAME for a colocated cluster")
+				return remedy.Wrap(term.UsageErrorf("no configuration file specified"), advice.Option(
+					"pass --config FILE, which lists the nodes' directories, or --cluster NAME for a colocated cluster",
+					"this command does not apply, because its members have no datacentres"))
 			}
 			cfg, _, err := connect.LoadNodes(a, connect.ConfigPath(a))
 			if err != nil {
