@@ -14,7 +14,8 @@ import "time"
 type Called struct {
 	Name    string // of the caller
 	Address string // announced by the caller
-	// OtherClusterID is set if the caller's Config.ClusterID differs. The fields below are then zero.
+	// OtherClusterID is set if the caller's Config.ClusterID differs, or if the caller waits to convert etcd's data
+	// and has no cluster yet. The fields below are then zero.
 	OtherClusterID bool
 	// Listed is the address of this node in the caller's membership. It is empty if the caller does not report that.
 	Listed string

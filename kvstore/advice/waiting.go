@@ -55,6 +55,10 @@ func NotGone(voters []string) string {
 const wayBack = "on each node, move everything but member.etcd out of the data directory, rename member.etcd to member, " +
 	"and start etcd. The lost node must then stay off, or return with an empty directory"
 
+// BesideConversion is a step for an empty node. It refers to the logs, because a member that waits for a conversion responds to no client.
+const BesideConversion = "If the other members log that they are converting etcd's data, as after etcdutl snapshot " +
+	"restore, follow the step in their logs"
+
 // StopFirst is the step for an operator whose recovered or restored cluster has yielded, or would yield.
 const StopFirst = "To replace a cluster that serves, which gives up its updates, stop all of its nodes first, and then " +
 	"recover or restore again"
@@ -155,16 +159,16 @@ var waitSteps = map[replica.WaitReason]remedy.Step{
 		"in its configuration file is up (%s prints the current configuration). A new member must first be added with %s",
 		remedy.Command("arakoon status -o ini"), remedy.Command("arakoon member add {node}")),
 	replica.WaitBootstrapPermission: remedy.Do("check that its disk is mounted and that the other nodes are running. "+
-		"If the data directory contains member.etcd, this node waits for the member that has converted etcd's data. If "+
+		"%s. If the data directory contains member.etcd, this node waits for the member that has converted etcd's data. If "+
 		"that member is lost, stop all nodes, and %s. If all nodes have lost their data, stop them and run %s. Only if "+
-		"the cluster has never run, %s", wayBack, restore, remedy.Either(
+		"the cluster has never run, %s", BesideConversion, wayBack, restore, remedy.Either(
 		remedy.Do("create it with %s", remedy.Command("arakoon cluster bootstrap")),
 		remedy.Do("restart all members with --initial-cluster-state new"))),
 	replica.WaitLacksLog: remedy.Do("check that the log's disk is mounted. The node joins as soon as a node of the "+
 		"store's cluster is up. If the logs of a majority are lost, keep the store files, stop the nodes and run %s on "+
 		"the one with the newest store", Recover()),
 	replica.WaitCalled: remedy.Do("check that its disk is mounted, and compare both values with those of {names}. "+
-		"Only if this node must start a new, empty cluster: %s", serveAlone("{node}")),
+		"%s. Only if this node must start a new, empty cluster: %s", BesideConversion, serveAlone("{node}")),
 	replica.WaitFirstBootAddress: remedy.Do("give all members the same --initial-cluster, with the same spelling, and " +
 		"check that none of its URLs leads to another cluster"),
 	replica.WaitVoters: remedy.Do("%s. %s", Option("start them with empty directories",

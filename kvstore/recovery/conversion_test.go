@@ -502,7 +502,7 @@ func TestRefuseBesideEtcd_KeepsAnEmptyNodeAwayFromEtcdsData(t *testing.T) {
 	require.ErrorContains(t, RefuseBesideEtcd([]Peer{{Name: "b", EtcdServer: "3.5.0"}}, true), "member b runs etcd")
 	require.NoError(t, RefuseBesideEtcd([]Peer{converting, {Name: "c", ClusterID: "token"}}, false))
 	restored := []Peer{{Name: "b", Offer: &Offer{Restored: true}}}
-	require.Error(t, RefuseBesideEtcd(restored, false))
+	require.ErrorContains(t, RefuseBesideEtcd(restored, false), "restore the same snapshot")
 	require.NoError(t, RefuseBesideEtcd(restored, true))
 }
 

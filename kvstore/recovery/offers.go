@@ -78,11 +78,27 @@ func RefuseBesideEtcd(peers []Peer, onlyJoins bool) error {
 	converted := slices.ContainsFunc(peers, func(p Peer) bool { return p.ClusterID != "" })
 	converts := func(p Peer) bool { return p.Offer != nil && (!onlyJoins || !p.Offer.Restored) }
 	if i := slices.IndexFunc(peers, converts); i >= 0 && !converted {
+		ifLost := "go back to etcd as in docs/guides/etcd-binary.md, and replace this member"
+		if peers[i].Offer.Restored {
+			ifLost = "restore the same snapshot on every member"
+		}
 		return remedy.Wrap(fmt.Errorf("member %s is converting etcd's data, but this directory is empty", peers[i].Name),
-			remedy.Do("check that its disk is mounted. If the data is lost, go back to etcd as in "+
-				"docs/guides/etcd-binary.md, and replace this member"))
+			remedy.Do("check that its disk is mounted. If the data is lost, %s", ifLost))
 	}
 	return refuseEtcdPeers(peers)
+}
+
+// refuseRunningMember returns the error for a member that already belongs to a cluster of Arakoon. That cluster may be
+// empty, if the member has lost its disk and lists only itself.
+func refuseRunningMember(own Offer, p Peer) error {
+	otherwise := "restore each of them"
+	if !own.Restored {
+		otherwise = "go back to etcd as in docs/guides/etcd-binary.md, or restore each of them"
+	}
+	return remedy.Wrap(
+		fmt.Errorf("member %s already runs in an Arakoon cluster, beside which etcd's data must not found another", p.Name),
+		remedy.Do("if that cluster has your data, %s. To give its data up instead, for example because %s has lost its disk "+
+			"and started empty, stop all of its members and %s", joinInstead, p.Name, otherwise))
 }
 
 // collectOffers returns the offers of all members sorted by name, or the members that have made none.
@@ -95,10 +111,7 @@ func collectOffers(own Offer, peers []Peer) (offers []Offer, missing []Peer, err
 				return nil, nil, err
 			}
 		case p.ClusterID != "":
-			return nil, nil, remedy.Wrap(fmt.Errorf("member %s already runs in an Arakoon cluster, beside which "+
-				"etcd's data must not found another", p.Name),
-				remedy.Do("if that cluster has your data, %s. To give its data up instead, stop all of its "+
-					"members and restore each of them", joinInstead))
+			return nil, nil, refuseRunningMember(own, p)
 		case p.Offer == nil:
 			missing = append(missing, p)
 		case p.Offer.Name != p.Name || p.Offer.Cluster != own.Cluster:

@@ -150,11 +150,11 @@ func (t *Transport) acceptHandshake(in *incoming) *rejection {
 	defer func() { _ = in.conn.SetDeadline(time.Time{}) }()
 	msg, first, err := handshake.Read(in.conn)
 	if err != nil {
-		return t.rejectForeign(in.conn, first, err)
+		return t.rejectForeign(in, first, err)
 	}
 	h, err := handshake.DecodeHello(msg)
 	if err != nil {
-		return t.rejectForeign(in.conn, first, err)
+		return t.rejectForeign(in, first, err)
 	}
 	if why := t.checkCertificate(in.conn, h.From); why != nil {
 		return t.writeHandshake(in, handshake.AppendWelcome(nil, 0, reasonCertificate), why)
@@ -201,7 +201,7 @@ func (t *Transport) writeHandshake(in *incoming, b []byte, why *rejection) *reje
 func (t *Transport) handleIntroduction(in *incoming, h handshake.Hello) (why *rejection) {
 	intro, err := handshake.ReadIntroduction(in.conn)
 	if err != nil {
-		return t.rejectForeign(in.conn, [4]byte{}, err)
+		return t.rejectForeign(in, [4]byte{}, err)
 	}
 	announced, _ := address.ParseAnnounced(intro.Address) // already validated by ReadIntroduction
 	announced = announced.SeenFrom(in.conn.LocalAddr(), in.conn.RemoteAddr())
@@ -279,24 +279,24 @@ func (t *Transport) checkHello(h handshake.Hello) *rejection {
 
 // rejectForeign counts and rejects a connection that did not send a valid handshake. If the client
 // is using TLS or HTTP, it is sent a hint.
-func (t *Transport) rejectForeign(conn net.Conn, first [4]byte, err error) *rejection {
+func (t *Transport) rejectForeign(in *incoming, first [4]byte, err error) *rejection {
 	what := handshake.ForeignProtocol(first)
 	if what == "" {
 		t.stats.badHandshake.Add(1)
 		return &rejection{cause: "refused a connection to the messaging port: invalid handshake", detail: err.Error()}
 	}
-	if what == "HTTP" && t.answerProbe(conn, first) {
+	if what == "HTTP" && t.answerProbe(in, first) {
 		return &rejection{}
 	}
 	t.stats.foreign.Add(1)
 	if what == "TLS" {
-		_, _ = io.WriteString(conn, certs.PlaintextResponse) // the hint is best effort
+		_, _ = io.WriteString(in.conn, certs.PlaintextResponse) // the hint is best effort
 		return &rejection{cause: "refused a connection to the messaging port: " + guard.Cause(certs.PeerUsesTLS.String()),
 			detail: "the connection began with a TLS handshake", next: certs.PeerUsesTLS.Next()}
 	}
 	if what == "HTTP" {
 		const hint = "this is the messaging port of an Arakoon node; clients use its client_port"
-		_, _ = fmt.Fprintf(conn, "HTTP/1.0 400 Bad Request\r\nContent-Type: text/plain\r\nContent-Length: %d\r\n\r\n%s\n",
+		_, _ = fmt.Fprintf(in.conn, "HTTP/1.0 400 Bad Request\r\nContent-Type: text/plain\r\nContent-Length: %d\r\n\r\n%s\n",
 			len(hint)+1, hint)
 	}
 	// HTTP or the Arakoon client protocol

@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/internal/tlslistener"
 )
@@ -19,25 +20,32 @@ import (
 // A node with etcd's flags probes the other members before it has files of its own. It knows neither the ID of their
 // cluster nor whether they run etcd, so it cannot use the handshake. The probe is the HTTP request for etcd's version,
 // to which etcd and Arakoon both respond with a JSON object.
+//
+// A node that waits to convert etcd's data also names itself and the member that it expects. That counts as a call (see
+// core.Called). A first member that loses its disk during the conversion would otherwise create an empty cluster.
 const (
 	probeAgent   = "arakoon-probe"
-	probeRequest = "GET /version HTTP/1.0\r\nUser-Agent: " + probeAgent + "\r\n\r\n"
+	callerHeader = "Arakoon-Caller"
+	memberHeader = "Arakoon-Member"
+	probeRequest = "GET /version HTTP/1.0\r\nUser-Agent: " + probeAgent + "\r\n" +
+		callerHeader + ": %s\r\n" + memberHeader + ": %s\r\n\r\n"
 
 	probeTimeout  = 2 * time.Second
 	maxProbeBytes = 64 << 10 // limits the request and the response
 )
 
-// Probe decodes the response of the process at the first reachable messaging address of n into response.
-func Probe(ctx context.Context, dialer certs.Dialer, n *Node, response any) (err error) {
+// Probe decodes the response of the process at the first reachable messaging address of n into response. caller is the name
+// of this node if its data lists n as a member, and is otherwise empty.
+func Probe(ctx context.Context, dialer certs.Dialer, caller string, n *Node, response any) (err error) {
 	for _, address := range n.Addresses(n.MessagingPort) {
-		if err = probeAddress(ctx, dialer, n.Name, address, response); err == nil {
+		if err = probeAddress(ctx, dialer, caller, n.Name, address, response); err == nil {
 			break
 		}
 	}
 	return err
 }
 
-func probeAddress(ctx context.Context, dialer certs.Dialer, node, address string, into any) error {
+func probeAddress(ctx context.Context, dialer certs.Dialer, caller, node, address string, into any) error {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	conn, err := dialer.Dial(ctx, node, address)
@@ -45,7 +53,7 @@ func probeAddress(ctx context.Context, dialer certs.Dialer, node, address string
 		return err
 	}
 	closeOnDone(ctx, conn)
-	_, _ = io.WriteString(conn, probeRequest) // reading reports the cause of a failure
+	_, _ = fmt.Fprintf(conn, probeRequest, caller, node) // reading reports the cause of a failure
 	response, err := http.ReadResponse(bufio.NewReader(io.LimitReader(conn, maxProbeBytes)), nil)
 	if err != nil {
 		return err
@@ -57,24 +65,33 @@ func probeAddress(ctx context.Context, dialer certs.Dialer, node, address string
 }
 
 // AnswerProbe reads a request from conn, of which the caller has already read the bytes in first. If that is a probe,
-// it sends the response as JSON. Otherwise, or if the rule does not admit the caller, it returns an error.
-func AnswerProbe(conn net.Conn, first []byte, rule *certs.PeerRule, response any) error {
+// it sends the response as JSON, and returns the headers of the request. Otherwise, or if the rule does not admit the
+// caller, it returns an error.
+func AnswerProbe(conn net.Conn, first []byte, rule *certs.PeerRule, response any) (http.Header, error) {
 	_ = conn.SetDeadline(time.Now().Add(probeTimeout)) // if this fails, so does the read
 	input := io.LimitReader(io.MultiReader(bytes.NewReader(first), conn), maxProbeBytes)
-	if request, err := http.ReadRequest(bufio.NewReader(input)); err != nil || request.UserAgent() != probeAgent {
-		return errors.New("the request is not a probe")
+	request, err := http.ReadRequest(bufio.NewReader(input))
+	if err != nil || request.UserAgent() != probeAgent {
+		return nil, errors.New("the request is not a probe")
 	}
-	// The caller's address is not checked, because a probe names no member and changes nothing.
+	// The caller's address is not checked, because a probe has no more effect than a hello from another cluster.
 	if c := tlslistener.Describe(conn); c.Encrypted && !rule.Unverified {
 		if err := rule.CheckAllowed(c.Identity.Leaf); err != nil {
-			return err
+			return nil, err
 		}
 	}
 	_, _ = io.WriteString(conn, "HTTP/1.0 200 OK\r\n\r\n") // the next write reports a failure
-	return json.NewEncoder(conn).Encode(response)
+	return request.Header, json.NewEncoder(conn).Encode(response)
 }
 
 // answerProbe is like AnswerProbe for a running node, and reports whether it has responded.
-func (t *Transport) answerProbe(conn net.Conn, first [4]byte) bool {
-	return t.cfg.ProbeResponse != nil && AnswerProbe(conn, first[:], t.cfg.Rule, t.cfg.ProbeResponse()) == nil
+func (t *Transport) answerProbe(in *incoming, first [4]byte) bool {
+	if t.cfg.ProbeResponse == nil {
+		return false
+	}
+	header, err := AnswerProbe(in.conn, first[:], t.cfg.Rule, t.cfg.ProbeResponse())
+	if caller := header.Get(callerHeader); caller != "" && header.Get(memberHeader) == t.cfg.Name {
+		t.reportCall(in, core.Called{Name: caller, OtherClusterID: true})
+	}
+	return err == nil
 }

@@ -167,7 +167,7 @@ func (s *Server) awaitedElsewhere() (names []string) {
 		_, joined := st.Joining[n.Name]
 		return joined || !slices.Contains(st.Wait.Names, n.Name)
 	})
-	for _, probed := range (Prober{s}).Ask(context.Background(), absent) {
+	for _, probed := range (Prober{s}).Ask(context.Background(), nil, absent) {
 		p := s.peers.Peer(probed.Name)
 		if probed.Problem == "" || p != nil && (p.Connected() || p.LastRefusal() != nil) {
 			names = append(names, probed.Name)

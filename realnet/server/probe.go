@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -29,16 +30,22 @@ func NewProber(cfg Config) (_ Prober, err error) {
 }
 
 // Ask probes the nodes concurrently, and returns their responses in the same order. It takes at most two seconds
-// for each address of a node.
-func (p Prober) Ask(ctx context.Context, nodes peer.Nodes) []recovery.Peer {
+// for each address of a node. members are the nodes that the local directory of etcd lists, and precede the others.
+func (p Prober) Ask(ctx context.Context, members, others peer.Nodes) []recovery.Peer {
+	nodes := slices.Concat(members, others)
 	peers := make([]recovery.Peer, len(nodes))
 	var probes sync.WaitGroup
 	for i := range nodes {
+		var caller string
+		if i < len(members) {
+			caller = p.s.cfg.Name
+		}
 		probes.Go(func() {
-			if err := peer.Probe(ctx, p.s.protection.peerDialer(), &nodes[i], &peers[i]); err != nil {
+			if err := peer.Probe(ctx, p.s.protection.peerDialer(), caller, &nodes[i], &peers[i]); err != nil {
 				peers[i] = recovery.Peer{Problem: err.Error()}
 			}
 			peers[i].Name = nodes[i].Name
+			peers[i].IsMember = i < len(members)
 		})
 	}
 	probes.Wait()
@@ -56,7 +63,7 @@ func (p Prober) Answer(offer func() *recovery.Offer) (stop func(), err error) {
 	p.s.protection.wrap(ls, slots, guard.NewGate(c.Limits.Gate(), c.Log), func() *auth.Policy { return nil })
 	for _, l := range ls.peer {
 		go acceptEach(l, func(conn net.Conn) {
-			_ = peer.AnswerProbe(conn, nil, c.TLS.PeerRule, recovery.Peer{Offer: offer()}) // the caller reports a failure
+			_, _ = peer.AnswerProbe(conn, nil, c.TLS.PeerRule, recovery.Peer{Offer: offer()}) // the caller reports a failure
 			_ = conn.Close()
 		})
 	}

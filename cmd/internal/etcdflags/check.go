@@ -142,7 +142,7 @@ func (s *settings) awaitDecision(ctx context.Context, cfg *config.Config, progre
 		return decision, nil // starting the node reports the same error, with its exit status
 	}
 	for ; ctx.Err() == nil; time.Sleep(probeInterval) {
-		peers := prober.Ask(ctx, rc.Nodes[1:])
+		peers := prober.Ask(ctx, nil, rc.Nodes[1:])
 		if decision, err = startup.Decide(c, s.directory, peers); err != nil || decision.Action != startup.Wait {
 			return decision, err
 		}

@@ -141,10 +141,7 @@ func (c *conversion) exchange(ctx context.Context, state *recovery.Conversion, r
 		return members.Find(n.Name) != nil || slices.ContainsFunc(rc.Nodes, hasSameURL)
 	})
 	for ; ctx.Err() == nil; time.Sleep(probeInterval) {
-		peers := prober.Ask(ctx, slices.Concat(members, others))
-		for i := range members {
-			peers[i].IsMember = true
-		}
+		peers := prober.Ask(ctx, members, others)
 		verdict, err := state.Step(peers, time.Now(), func(b []byte) { _, _ = rand.Read(b) })
 		published.Store(new(state.Offer))
 
@@ -174,12 +171,12 @@ func describeWait(v recovery.Verdict, restored bool) string {
 	if !v.Missing[0].IsMember {
 		return "looking for the nodes that --initial-cluster lists and the restored directory does not: " + missing
 	}
-	next := "If a member is lost, go back to etcd as in docs/guides/etcd-binary.md, and remove or replace it there"
+	next := "if a member or its disk is lost, go back to etcd as in docs/guides/etcd-binary.md, and remove or replace it there"
 	if restored {
-		next = "If a machine is not available, restore the snapshot again with an --initial-cluster that lists only the " +
-			"others, and add that member later"
+		next = "restore the same snapshot on every member. If a machine is not available, restore the snapshot again with " +
+			"an --initial-cluster that lists only the others, and add that member later"
 	}
-	return "waiting until all members run Arakoon on their etcd directories. Missing: " + missing + ". " + next
+	return "waiting until all members run Arakoon on their etcd directories. Missing: " + missing + ". Next: " + next
 }
 
 func (c *conversion) reportStep(state string) { c.report("converting etcd's data: " + state) }

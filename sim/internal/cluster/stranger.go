@@ -33,6 +33,8 @@ type strangerKind struct {
 	unreachable bool
 	servesAlone bool // an operator overrides its stop
 	dials       bool // it adds a member to its own cluster
+	// probed is set if the other members wait to convert etcd's data. They then send nothing but probes.
+	probed bool
 }
 
 const otherToken = "staging"
@@ -52,6 +54,8 @@ var strangerKinds = []strangerKind{
 		atMember: true, unreachable: true},
 	{words: "a wiped member that an operator lets serve alone", token: oracle.ClusterID, alone: true, atMember: true,
 		unreachable: true, servesAlone: true},
+	{words: "a member that lists only itself and is wiped during a conversion", token: oracle.ClusterID, alone: true,
+		atMember: true, unreachable: true, probed: true},
 }
 
 // StrangerWords names the variants of the fault stranger.
@@ -236,6 +240,10 @@ func (s *Stranger) tick() {
 	// Members need a moment to dial a new process. After a restart they stay away, so only its files can stop it.
 	if s.isReachable() && w.Now > s.startedAt && (!s.restarted || s.ConfirmedAt != 0) {
 		s.receiveCalls()
+	}
+	if s.kind.probed {
+		s.CalledEarly = true
+		s.replica.Called(s.now(), core.Called{Name: "converting", OtherClusterID: true})
 	}
 	s.iterate()
 }

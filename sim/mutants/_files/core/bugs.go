@@ -84,9 +84,10 @@ var (
 	// The decision at startup, the joining of disks, and the membership calls of etcd's API.
 	BugTokenIgnored          = bug("token-ignored", "seed 290000000000006", "admitted-only", "an empty node replaces an explicit token with that of the cluster which responds")
 	BugFoundsAtOnce          = bug("founds-at-once", "seed 290000000000002", "no-second-cluster", "an empty node that lists only itself bootstraps without listening for its cluster")
+	BugDoubtfulCallIgnored   = bug("doubtful-call-ignored", "seed 290000000000005", "no-second-cluster", "an empty node that lists only itself bootstraps while the other members wait to convert")
 	BugReservationUnknown    = bug("reservation-unknown", "seed 290000000000001", "liveness", "an empty node refuses to start although the cluster has a reservation for its address")
 	BugLateCallIgnored       = bug("late-call-ignored", "seed 290000000000005", "no-second-cluster", "a wiped member that has bootstrapped keeps serving when its cluster calls it")
-	BugAnyAddress            = bug("any-address", "seed 290000000000002", "admitted-only", "an empty disk with the name of a member is admitted at any address")
+	BugAnyAddress            = bug("any-address", "seed 290000000000005", "admitted-only", "an empty disk with the name of a member is admitted at any address")
 	BugRemovedDiskByName     = bug("removed-disk-by-name", "seed 290000000000003", "admitted-only", "a removed disk passes for a replacement once its name is in use again")
 	BugRemovedTakesPlace     = bug("removed-takes-place", "seed 290000000000001", "admitted-only", "a removed disk takes the reservation of its successor")
 	BugRefusedExits          = bug("refused-exits", "seed 290000000000001", "true-removal", "a node exits as a removed member as soon as any peer refuses it")
