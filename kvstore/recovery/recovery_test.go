@@ -494,6 +494,7 @@ func TestPermit_RefusesOnlyIfAClusterWorks(t *testing.T) {
 		{"a majority", []Response{voter("b"), voter("c"), voter("d")}, "form a majority"},
 		{"a majority with the survivor", []Response{voter("b"), voter("c")}, "Next: start a"},
 		{"a recovered cluster", []Response{{Node: "b", Cluster: "12345678"}}, "recovered"},
+		{"a new cluster that a call has stopped", []Response{{Node: "b", Cluster: "12345678", Stopped: true}}, ""},
 	} {
 		o := optionsFor(a)
 		err := examine(t, o).Permit(c.responses)

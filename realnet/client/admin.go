@@ -25,6 +25,9 @@ func (c *Client) Admin() Admin { return Admin{client: c} }
 // Discover returns the cluster ID and the nodes that the Client knows. If the Config has Endpoints or
 // no Cluster, it first waits until a node has responded, as every other call does. The first address
 // of a node is its configured one, if it has one.
+//
+// The result includes the nodes at endpoints that belong to another cluster with the same ID. The Client sends them no
+// requests, but a report that omitted them would hide that there are two clusters.
 func (a Admin) Discover(ctx context.Context) (cluster string, nodes []Node, err error) {
 	c := a.client
 	if err := c.awaitEndpoints(ctx, &attemptLog{}, ErrUnavailable); err != nil {
@@ -39,7 +42,7 @@ func (a Admin) Discover(ctx context.Context) (cluster string, nodes []Node, err 
 		nodes = append(nodes, Node{Name: n.name, Addresses: slices.Clone(n.addresses)})
 		n.mu.Unlock()
 	}
-	return c.endpoints.clusterID(), nodes, nil
+	return c.endpoints.clusterID(), c.endpoints.appendUnrelated(nodes), nil
 }
 
 // Members returns the cluster membership as reported by the named node, or by the master if node is

@@ -33,6 +33,8 @@ type endpoints struct {
 	inquiry *inquiry  // the inquiry in progress, or nil
 	began   time.Time // the start of the latest inquiry
 	foreign []Failure // the endpoints that belonged to another cluster in the latest inquiry
+	// unrelated lists the nodes at those foreign endpoints whose cluster has the same ID.
+	unrelated []Node
 	// unidentifiedSince is the start of the consecutive inquiries that failed with errUnidentified.
 	unidentifiedSince time.Time
 }
@@ -207,6 +209,7 @@ func (e *endpoints) conclude(q *inquiry, all []identity) {
 	defer close(q.done)
 	e.inquiry = nil
 	e.foreign = nil
+	e.unrelated = nil
 	// If the endpoints disagree, the Client must not choose between them. Otherwise the order of the
 	// responses would decide which cluster receives the updates.
 	cluster := e.cluster
@@ -276,6 +279,7 @@ func (e *endpoints) adopt(id identity) error {
 	}
 	if err := e.client.incarnation.admit(id.members); errors.Is(err, errUnrelated) {
 		e.foreign = append(e.foreign, Failure{id.address, err})
+		e.unrelated = append(e.unrelated, Node{Name: id.members.Source, Addresses: []string{id.address}})
 		return err
 	}
 	d := &e.client.directory
@@ -294,6 +298,18 @@ func (e *endpoints) clusterID() string {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.cluster
+}
+
+// appendUnrelated adds the nodes of other clusters with the same ID, unless their names are in use.
+func (e *endpoints) appendUnrelated(nodes []Node) []Node {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, other := range e.unrelated {
+		if !slices.ContainsFunc(nodes, func(n Node) bool { return n.Name == other.Name }) {
+			nodes = append(nodes, other)
+		}
+	}
+	return nodes
 }
 
 // recordForeign adds the endpoints that belong to another cluster to the failures of a call.

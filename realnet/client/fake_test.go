@@ -46,11 +46,12 @@ type fake struct {
 	seen int // connections
 	// members is the membership that the node reports. If it is nil, the node acts as an old
 	// server.
-	members *clusterinfo.Membership
-	asked   int    // number of membership requests
-	id      string // the cluster ID, if it is not "ricky"
-	stops   bool   // the node refuses membership requests, as it does while it stops
-	hidesID bool   // the node does not serve identification requests
+	members    *clusterinfo.Membership
+	asked      int    // number of membership requests
+	id         string // the cluster ID, if it is not "ricky"
+	stops      bool   // the node refuses membership requests, as it does while it stops
+	hidesID    bool   // the node does not serve identification requests
+	leaderless bool   // the node reports no master
 	// frozen makes the node stop responding without closing its connections. unreachable also
 	// makes attempts to connect to it hang.
 	frozen, unreachable bool
@@ -236,6 +237,9 @@ func (f *fake) encodeMembers() []byte {
 	m := *f.members
 	m.Source = f.name
 	m.Master = f.master
+	if f.leaderless {
+		m.Master = ""
+	}
 	m.Serving = f.master == f.name
 	text, _ := json.Marshal(m)
 	return text

@@ -102,3 +102,15 @@ func TestIncarnation_IsNotLearnedFromAClusterWithoutAMaster(t *testing.T) {
 		require.NoError(t, cl.Set(testContext(t), "k", nil))
 	})
 }
+
+func TestIncarnation_DiscoverListsAnEndpointOfAnotherCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newDiscoverable(t, "a", "b")
+		c.nodes[0].reincarnate("00000002")
+		c.nodes[1].reincarnate("00000001")
+		c.nodes[1].set(func() { c.nodes[1].leaderless = true })
+		_, nodes, err := c.client(byAddress("a:1", "b:1")).Admin().Discover(testContext(t))
+		require.NoError(t, err)
+		require.Equal(t, []Node{{Name: "a", Addresses: []string{"a:1"}}, {Name: "b", Addresses: []string{"b:1"}}}, nodes)
+	})
+}

@@ -168,6 +168,7 @@ func responseOf(m *clusterinfo.Membership) recovery.Response {
 		r.Votes = h.Vote == core.VoteCounts.String() && !h.Damaged && !h.LostFile
 		r.Applied = core.Instance(h.Applied)
 		r.AwaitsVoters = len(h.AwaitedVoters) > 0
+		r.Stopped = h.StoppedByCall
 	}
 	if m.Health.StoppedByConflict() {
 		r.Stopped = true

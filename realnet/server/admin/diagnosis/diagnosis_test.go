@@ -218,6 +218,16 @@ func TestCollect_NamesANodeOnceIfBothOfItsCertificatesExpire(t *testing.T) {
 	require.Equal(t, []string{"a"}, c.Findings()[0].Nodes)
 }
 
+func TestTheSurvivorOfARecoveryIsAVoterUnlessAnotherNodeHasAppliedMore(t *testing.T) {
+	c := healthy(3)
+	for _, e := range []event{resign, loseVote(0, "new disk"), loseVote(2, "new disk")} {
+		e(c)
+	}
+	require.Equal(t, []string{"arakoon cluster recover b"}, c.Findings()[0].Commands)
+	c.Nodes[2].Health().Applied++
+	require.Equal(t, []string{"arakoon cluster recover c"}, c.Findings()[0].Commands)
+}
+
 func TestAFindingHasTheCommandsForTheWayInWhichItsNodeWasStarted(t *testing.T) {
 	c := healthy(3)
 	for _, e := range []event{resign, down(1), down(2)} {

@@ -31,7 +31,7 @@ func noMaster(c *Cluster) []finding {
 		f.Summary = "There is no master: the cluster has not been bootstrapped, or this node has not joined it yet"
 		f.Next = whyWaiting(c.Local.Health).Next
 		if f.Next.IsZero() {
-			f.Next = remedy.Do("start all nodes of the cluster")
+			f.Next = remedy.Do("start all nodes of the cluster. %s", advice.BesideConversion)
 		}
 	case outage == noMajority:
 		f.Summary = fmt.Sprintf("There is no master: %d of %d voters can vote, and a majority is %d",
@@ -137,6 +137,9 @@ func (c *Cluster) recoveryAdvice() remedy.Step {
 		return remedy.Do("start any other member that may have a copy, because no running node has the data. If there is none, %s",
 			advice.StartOver)
 	}
+	// A node with a vote may have accepted further updates, which a node that has merely copied its data lacks. Such
+	// nodes come first, because MaxFunc returns the first of several equal ones.
+	holders = slices.Concat(slices.DeleteFunc(slices.Clone(holders), func(r *Report) bool { return !c.ableToVote(r) }), holders)
 	best := slices.MaxFunc(holders, func(a, b *Report) int { return cmp.Compare(a.Health().Applied, b.Health().Applied) })
 	return remedy.Do(`stop %s and run %s on its machine, which shows what may be lost: see "Loss of a `+
 		`majority" in docs/operations/recovery.md`, best.Name, advice.Recover(best.Name))
