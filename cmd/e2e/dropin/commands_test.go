@@ -136,9 +136,9 @@ func newOperator(t *testing.T, all []*member, scheme string) *operator {
 		cluster = append(cluster, m.name+"="+m.peers)
 		o.flags = append(o.flags, "--endpoints", m.clients)
 		if ca != "" {
-			m.setCertificate("", certificateFor(t, ca, "server", bothUsages, "IP:"+host))
+			m.setCertificate("", harness.Certificate(t, ca, "server", bothUsages, "IP:"+host))
 			// Connections to any loopback address come from 127.0.0.1.
-			m.setCertificate("PEER_", certificateFor(t, ca, "peer", bothUsages, "IP:127.0.0.1,IP:"+host))
+			m.setCertificate("PEER_", harness.Certificate(t, ca, "peer", bothUsages, "IP:127.0.0.1,IP:"+host))
 			m.set("TRUSTED_CA_FILE="+ca+".crt", "PEER_TRUSTED_CA_FILE="+ca+".crt")
 		}
 	}

@@ -223,10 +223,10 @@ func (in *installation) createKeys() {
 	keep(certificate(in.t, ca, "client", bothUsages), "client")
 	for n := 1; n <= len(in.hosts); n++ {
 		addresses := in.expand(n, "DNS:localhost,IP:127.0.0.1,IP:{ip}")
-		stem := certificateFor(in.t, ca, in.expand(n, in.peerCN), bothUsages, addresses)
+		stem := harness.Certificate(in.t, ca, in.expand(n, in.peerCN), bothUsages, addresses)
 		keep(stem, fmt.Sprint("peer", n))
 		if in.serverCN != "" {
-			stem = certificateFor(in.t, ca, in.expand(n, in.serverCN), bothUsages, addresses)
+			stem = harness.Certificate(in.t, ca, in.expand(n, in.serverCN), bothUsages, addresses)
 		}
 		keep(stem, fmt.Sprint("server", n))
 	}

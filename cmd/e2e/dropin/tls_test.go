@@ -21,28 +21,9 @@ import (
 
 const bothUsages = "serverAuth,clientAuth"
 
-// certificate creates NAME.crt and NAME.key with openssl, and returns their path without the extension. If ca is
-// empty, the certificate is that of a new CA.
+// certificate is like harness.Certificate, for the loopback address.
 func certificate(t *testing.T, ca, name, usages string) string {
-	return certificateFor(t, ca, name, usages, "IP:127.0.0.1")
-}
-
-// certificateFor is like certificate, with the given subject alternative names, which may be empty.
-func certificateFor(t *testing.T, ca, name, usages, addresses string) string {
-	harness.RequireTools(t, "openssl")
-	stem := filepath.Join(t.TempDir(), name)
-	args := []string{"req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "100",
-		"-subj", "/CN=" + name, "-keyout", stem + ".key", "-out", stem + ".crt"}
-	if ca != "" {
-		args = append(args, "-CA", ca+".crt", "-CAkey", ca+".key", "-addext", "extendedKeyUsage="+usages,
-			"-addext", "basicConstraints=CA:FALSE")
-	}
-	if ca != "" && addresses != "" {
-		args = append(args, "-addext", "subjectAltName="+addresses)
-	}
-	_, err := harness.Output("", "openssl", args...)
-	require.NoError(t, err)
-	return stem
+	return harness.Certificate(t, ca, name, usages, "IP:127.0.0.1")
 }
 
 func (m *member) setCertificate(prefix, stem string) {
@@ -71,7 +52,7 @@ func TestStatusNeedsOnlyOneEndpointIfEachHostHasItsOwnCertificate(t *testing.T) 
 	all := newMembers(t, 2, "https", "http")
 	all[0].clients = strings.Replace(all[0].clients, "127.0.0.1", "localhost", 1)
 	all[0].set("ADVERTISE_CLIENT_URLS=" + all[0].clients)
-	all[0].setCertificate("", certificateFor(t, ca, "first", "serverAuth", "DNS:localhost"))
+	all[0].setCertificate("", harness.Certificate(t, ca, "first", "serverAuth", "DNS:localhost"))
 	all[1].setCertificate("", certificate(t, ca, "second", "serverAuth"))
 	for _, m := range all {
 		m.launch()
@@ -148,14 +129,14 @@ func TestPeersAreAcceptedAsByEtcd(t *testing.T) {
 	callers := map[string]string{
 		"own address":      certificate(t, ca, "peer", bothUsages),
 		"another name":     certificate(t, ca, "other", "clientAuth"),
-		"another address":  certificateFor(t, ca, "peer", bothUsages, "IP:192.0.2.1"),
-		"no address":       certificateFor(t, ca, "peer", bothUsages, ""),
-		"host name":        certificateFor(t, ca, "peer", bothUsages, "IP:192.0.2.1,DNS:localhost"),
-		"wildcard":         certificateFor(t, ca, "peer", bothUsages, "DNS:*.invalid"),
+		"another address":  harness.Certificate(t, ca, "peer", bothUsages, "IP:192.0.2.1"),
+		"no address":       harness.Certificate(t, ca, "peer", bothUsages, ""),
+		"host name":        harness.Certificate(t, ca, "peer", bothUsages, "IP:192.0.2.1,DNS:localhost"),
+		"wildcard":         harness.Certificate(t, ca, "peer", bothUsages, "DNS:*.invalid"),
 		"only for servers": certificate(t, ca, "peer", "serverAuth"),
 		"another CA":       certificate(t, certificate(t, "", "ca", ""), "peer", bothUsages),
 	}
-	own := certificateFor(t, ca, "peer", bothUsages, "IP:127.0.0.1,DNS:localhost")
+	own := harness.Certificate(t, ca, "peer", bothUsages, "IP:127.0.0.1,DNS:localhost")
 	for _, variable := range []string{"PEER_CLIENT_CERT_AUTH=true", "PEER_SKIP_CLIENT_SAN_VERIFICATION=true",
 		"PEER_CERT_ALLOWED_CN=peer", "PEER_CERT_ALLOWED_HOSTNAME=localhost"} {
 		ours := newMembers(t, 1, "http", "https")[0]
@@ -190,7 +171,7 @@ func TestPeersMayShareCertificatesOfTheirOwnCA(t *testing.T) {
 	}
 	m := all[0]
 	elsewhere := *all[2]
-	elsewhere.setCertificate("PEER_", certificateFor(t, peerCA, "etcd-peer", "serverAuth", "IP:192.0.2.1"))
+	elsewhere.setCertificate("PEER_", harness.Certificate(t, peerCA, "etcd-peer", "serverAuth", "IP:192.0.2.1"))
 	elsewhere.launch()
 	m.launch()
 	require.NoError(t, m.process.Poll(t.Context(), timeout, func() error {

@@ -20,7 +20,8 @@
 // arakoon command itself needs no hooks for them.
 //
 // All suites have the same two flags, -seed and -duration (see [Seed] and [Duration]). Other
-// parameters are constants or subtests, except for -lease-period in the security suite and the sizes
+// parameters are constants or subtests, except for -lease-period in the security suite, the
+// selection of sequences in the operators suite, and the sizes
 // of the largest stores (see [Gigabytes]). The standard flag -short selects the shortest form of a
 // test that can still detect the failure that the test is about.
 //
@@ -41,6 +42,7 @@
 //	harness.go                  running a suite, and skipping tests
 //	build.go                    building the server, also at earlier commits
 //	cluster.go, etcdcluster.go  creating and starting clusters, also with the etcd API
+//	certificate.go              certificates that Arakoon has not issued
 //	config.go                   editing the configuration file of a cluster
 //	operator.go                 controlling a cluster on behalf of one test
 //	data.go                     requests to both client ports that are retried until they succeed

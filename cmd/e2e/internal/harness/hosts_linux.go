@@ -72,3 +72,16 @@ func (h Host) Run(dir, program string, args ...string) (string, error) {
 	}
 	return string(out), err
 }
+
+// Disconnect makes the host drop all packets for the other host without an error, as a broken link does.
+func (h Host) Disconnect(other Host) error {
+	const unusedAddress = "02:00:00:00:00:00"
+	_, err := h.Run("/", "ip", "neighbour", "replace", other.IP, "lladdr", unusedAddress, "dev", "eth0", "nud", "permanent")
+	return err
+}
+
+// Reconnect ends the effect of all calls of Disconnect on this host.
+func (h Host) Reconnect() error {
+	_, err := h.Run("/", "ip", "neighbour", "flush", "dev", "eth0", "nud", "permanent")
+	return err
+}

@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -24,10 +25,7 @@ func Isolate(t *testing.T) (binary string, inside bool) {
 	}
 	RequireRoot(t, "create network namespaces")
 	RequireTools(t, "ip", "sh")
-	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.v", "-test.run=^"+t.Name()+"$",
-		fmt.Sprint("-test.short=", testing.Short()))
-	cmd.Env = append(os.Environ(), isolatedEnv+"="+Binary(t))
-	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}
+	cmd := IsolatedTest(t.Context(), t.Name(), Binary(t))
 	out, err := cmd.CombinedOutput()
 	if cmd.ProcessState == nil {
 		Skip(t, "this test needs network namespaces: %v", err)
@@ -36,4 +34,13 @@ func Isolate(t *testing.T) (binary string, inside bool) {
 	require.NoError(t, err)
 	require.Contains(t, string(out), "--- PASS: "+t.Name())
 	return "", false
+}
+
+// IsolatedTest returns a command that runs the named top-level test in a new network namespace, which needs root.
+// That test must call [Isolate], which returns the given binary.
+func IsolatedTest(ctx context.Context, name, binary string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, os.Args[0], "-test.v", "-test.run=^"+name+"$", fmt.Sprint("-test.short=", testing.Short()))
+	cmd.Env = append(os.Environ(), isolatedEnv+"="+binary)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}
+	return cmd
 }

@@ -1,0 +1,188 @@
+//go:build e2e
+
+package operators
+
+import (
+	"maps"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/cmd/e2e/internal/harness"
+)
+
+// This file lists everything that the search accepts, and where docs/reference/guarantees.md says so.
+
+// These are the exclusions under which the ledger accepts the loss of an update.
+const (
+	majorityDestroyed      = "a majority of the copies was destroyed"
+	olderCopyVotes         = "an older copy of a disk can form a majority with voters that lack the update"
+	historyChosen          = "the operator had to choose between two histories"
+	firstMemberUnreachable = "an empty node that lists only itself could not be called, and created a new cluster"
+)
+
+// exclusions maps each of them to its section of the guarantees.
+var exclusions = map[string]string{
+	majorityDestroyed:      "Durability",
+	olderCopyVotes:         "Fault model",
+	historyChosen:          "Conflicting histories",
+	firstMemberUnreachable: "Identity of members",
+}
+
+// A difference is a situation in which a member serves with etcd, and deliberately does not with Arakoon.
+type difference struct {
+	reason  string
+	section string // of the guarantees
+	// after lists actions, one of which the sequence must contain.
+	after []string
+	// sign must match the output of arakoon status, or the end of the log of a member that does not serve.
+	sign *regexp.Regexp
+	// lostVotes requires that the actions have left no majority of established disks at some time.
+	lostVotes bool
+}
+
+const waitsSection = "Where etcd serves and Arakoon waits"
+
+var wipes = []string{"wipe", "wipe-member", "lose"}
+
+var differences = []difference{
+	{
+		reason:  "a new disk votes only after a majority has admitted it, whereas etcd lets it vote with what it has forgotten",
+		section: waitsSection, after: append(wipes, "roll-back"), lostVotes: true,
+		sign: regexp.MustCompile(`There is no master: \d of \d voters can vote`),
+	},
+	{
+		reason:  "a cluster whose disks are all lost is created again only by all of its initial members",
+		section: waitsSection, after: wipes, lostVotes: true,
+		sign: regexp.MustCompile(`the cluster has not been bootstrapped`),
+	},
+	{
+		reason:  "a disk that another one has replaced returns as a learner",
+		section: "Identity of members", after: []string{"roll-back"},
+		sign: regexp.MustCompile(`has no vote \(replaced disk\)`),
+	},
+	{
+		reason:  "two histories stop the cluster, whereas etcd continues with a mixture or with one of them",
+		section: "Conflicting histories", after: []string{"roll-back", "recover"},
+		sign: regexp.MustCompile(`conflicting histories|It has yielded to another history|this node is fenced`),
+	},
+	{
+		reason:  "a recovered cluster waits for a majority of its former voters, whereas --force-new-cluster removes them",
+		section: "Clusters created from existing data", after: []string{"recover"},
+		sign: regexp.MustCompile(`was recovered or restored, and waits`),
+	},
+	{
+		reason:  "restored directories are converted only if all members have one, and never beside a running cluster",
+		section: waitsSection, after: []string{"restore"},
+		sign: regexp.MustCompile(`already runs in an Arakoon cluster|not restored from the same snapshot|converting etcd's data`),
+	},
+	{
+		reason:  "an image from before the conversion holds a directory of etcd, which never joins the converted cluster",
+		section: waitsSection, after: []string{"roll-back"},
+		sign: regexp.MustCompile(`cannot convert etcd's data`),
+	},
+	{
+		reason:  "a conversion cannot complete if a member loses its disk",
+		section: waitsSection, after: []string{"convert"},
+		sign: regexp.MustCompile(`is converting etcd's data, but this directory is empty|converting etcd's data: waiting|already runs in an Arakoon cluster`),
+	},
+}
+
+// refusedByEtcd is the reason if the two clusters cannot be compared with respect to a machine. See waitsSection.
+const refusedByEtcd = "etcd has refused to remove this member, because another one was unhealthy, and Arakoon has not"
+
+// explain returns the reason why a machine serves only with etcd, or "" if that is a fault.
+func (v *verdict) explain(machine string) string {
+	for _, failed := range v.etcd.Failed {
+		a := v.sequence.actions[failed]
+		if a.verb == "remove" && a.machines[0] == machine && !slices.Contains(v.ours.Failed, failed) {
+			return refusedByEtcd
+		}
+	}
+	signs := append(slices.Collect(maps.Values(v.ours.Idle)), v.ours.Status)
+	for _, d := range differences {
+		if v.sequence.has(d.after...) && (v.ours.LostVotes || !d.lostVotes) && slices.ContainsFunc(signs, d.sign.MatchString) {
+			return d.reason
+		}
+	}
+	return ""
+}
+
+func TestEveryAcceptedCaseHasItsPlaceInTheGuarantees(t *testing.T) {
+	page, err := os.ReadFile(harness.FromRoot(t, "docs/reference/guarantees.md"))
+	require.NoError(t, err)
+	hasSection := func(name string) bool { return strings.Contains(string(page), "## "+name+"\n") }
+	for exclusion, section := range exclusions {
+		require.True(t, hasSection(section), exclusion)
+	}
+	for _, d := range differences {
+		require.True(t, hasSection(d.section), d.reason)
+	}
+}
+
+// ledgerWithUpdate returns a ledger with the voters a, b and c, and an acknowledged update that the given ones have shown.
+func ledgerWithUpdate(holders ...string) *ledger {
+	l := newLedger()
+	l.setVoters([]string{"a", "b", "c"}, true)
+	u := l.newUpdate("a", "a")
+	l.noteAcknowledged(u)
+	for _, dir := range holders {
+		l.noteLocalRead(dir, dir, keys{u.key: true})
+	}
+	return l
+}
+
+func TestTheLedgerExcusesALossOnlyForItsReasons(t *testing.T) {
+	all := []string{"a", "b", "c"}
+	for _, c := range []struct {
+		name    string
+		holders []string
+		act     func(l *ledger)
+		excuse  string // empty if the loss is a breach
+	}{
+		{"no action", all, func(*ledger) {}, ""},
+		{"one disk", nil, func(l *ledger) { l.replace("a", &disk{}) }, ""},
+		{"two disks", all, func(l *ledger) { l.replace("a", &disk{}); l.replace("b", &disk{}) }, majorityDestroyed},
+		{"two disks, with a repair in between", all, func(l *ledger) {
+			l.replace("a", &disk{})
+			l.noteLocalRead("a", "a", l.state("b").holds)
+			l.replace("b", &disk{})
+		}, ""},
+		{"an image beside two holders", all, func(l *ledger) { l.replace("a", &disk{outdated: true}) }, ""},
+		{"an image beside one holder", all[:2], func(l *ledger) { l.replace("a", &disk{outdated: true}) }, olderCopyVotes},
+		{"a step of the advice", all, func(l *ledger) { l.forget("a"); l.forget("b") }, ""},
+		{"a choice against the update", all, func(l *ledger) { l.keepOnly(nil) }, historyChosen},
+		{"a choice for the update", all, func(l *ledger) { l.keepOnly(l.state("a").holds) }, ""},
+		{"an unreachable empty node", all, func(l *ledger) { l.replace("c", &disk{}); l.noteUnreachable("c") }, firstMemberUnreachable},
+		{"an unreachable node with data", all, func(l *ledger) { l.noteUnreachable("c") }, ""},
+	} {
+		l := ledgerWithUpdate(c.holders...)
+		c.act(l)
+		l.noteRead("c", "c", time.Now().Add(time.Second), keys{})
+		require.Equal(t, c.excuse == "", l.breaches[lostUpdate] != "", c.name)
+		require.Equal(t, c.excuse, strings.Join(slices.Collect(maps.Keys(l.excluded)), ", "), c.name)
+	}
+}
+
+func TestADifferenceNeedsItsActionAndItsSign(t *testing.T) {
+	const noMajority = "There is no master: 1 of 3 voters can vote"
+	for _, c := range []struct {
+		actions  string
+		ours     outcome
+		accepted bool
+	}{
+		{"wipe a; wipe b", outcome{Status: noMajority, LostVotes: true}, true},
+		{"wipe a; wait; wipe b", outcome{Status: noMajority}, false},
+		{"kill a; kill b", outcome{Status: noMajority, LostVotes: true}, false},
+		{"wipe a; wipe b", outcome{Status: "The cluster is degraded", LostVotes: true}, false},
+		{"wipe a", outcome{Status: "conflicting histories"}, false},
+	} {
+		v := verdict{sequence: sequence{actions: actions(c.actions)}, ours: c.ours}
+		require.Equal(t, c.accepted, v.explain("a") != "", c.actions)
+	}
+}

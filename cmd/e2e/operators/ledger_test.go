@@ -1,0 +1,327 @@
+//go:build e2e
+
+package operators
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+)
+
+// keys is a set of updates.
+type keys map[string]bool
+
+// A disk is what the test knows about one data directory. Its zero value stands for an empty directory.
+type disk struct {
+	holds keys // the updates that a client has read there. The directory may hold more.
+	// foreign is true if the operator has started the directory for another cluster, or although it was no member. It is
+	// final once the directory holds an update.
+	foreign bool
+	// outdated is true if the directory may have forgotten an update or a vote, and does not know it. It ends with a
+	// linearizable read.
+	outdated bool
+	// unreachable is true if no member could call the node at some time while the directory was empty.
+	unreachable bool
+	// accidental is true if the node has therefore created a new cluster, which is foreign. It must stop once it is called.
+	accidental bool
+	// readAt is the time of the first linearizable read, or zero.
+	readAt time.Time
+	// founding is true for a disk of the initial cluster.
+	founding bool
+}
+
+func (d *disk) unrelated() bool { return d.foreign && !d.accidental }
+
+// An update is a write of a new key.
+type update struct {
+	key     string
+	foreign bool
+	ackedAt time.Time // zero if it was not acknowledged
+	// copies has an entry for each directory of a voter that should hold the update. The entry is false while the actions
+	// have destroyed that copy.
+	copies map[string]bool
+	// excuse is the exclusion of the guarantees under which the update may be lost, or empty.
+	excuse string
+}
+
+// A ledger judges safety, without reference to etcd. It follows all updates and directories, which it identifies by their
+// paths. It is safe for concurrent use.
+type ledger struct {
+	mu      sync.Mutex
+	updates []*update
+	disks   map[string]*disk
+	voters  map[string]bool // an entry is false for a voter that was added, and may not have its vote yet
+
+	breaches map[string]string // the first example for each kind of failure
+	excluded map[string]bool   // the exclusions that were needed
+	// lostVotes is true if the actions have at some time left no majority of voters with an established disk.
+	lostVotes bool
+}
+
+func newLedger() *ledger {
+	return &ledger{disks: map[string]*disk{}, voters: map[string]bool{}, breaches: map[string]string{}, excluded: map[string]bool{}}
+}
+
+func (l *ledger) disk(dir string) *disk {
+	if l.disks[dir] == nil {
+		l.disks[dir] = &disk{}
+	}
+	return l.disks[dir]
+}
+
+// state returns a copy of the knowledge about a directory.
+func (l *ledger) state(dir string) *disk {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	d := *l.disk(dir)
+	d.holds = maps.Clone(d.holds)
+	return &d
+}
+
+// hasHistory reports whether a directory is known to hold updates of the cluster under test.
+func (l *ledger) hasHistory(dir string) bool {
+	d := l.state(dir)
+	return len(d.holds) > 0 && !d.foreign
+}
+
+// noteStart records whether a directory is meant for the cluster under test, unless its data has decided that.
+func (l *ledger) noteStart(dir string, intended bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if d := l.disk(dir); len(d.holds) == 0 {
+		d.foreign = !intended
+	}
+}
+
+func (l *ledger) noteUnreachable(dir string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if d := l.disk(dir); len(d.holds) == 0 {
+		d.unreachable = true
+	}
+}
+
+// setVoters records the voters. Those that are new count once they have served for timeToVote, or at once if founding is true.
+func (l *ledger) setVoters(dirs []string, founding bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	voters := map[string]bool{}
+	for _, dir := range dirs {
+		voters[dir] = l.voters[dir] || founding
+	}
+	l.voters = voters
+}
+
+func (l *ledger) breach(kind, format string, args ...any) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.breachLocked(kind, format, args...)
+}
+
+func (l *ledger) breachLocked(kind, format string, args ...any) {
+	if l.breaches[kind] == "" {
+		l.breaches[kind] = time.Now().Format("at 15:04:05.000, ") + fmt.Sprintf(format, args...)
+	}
+}
+
+// newUpdate returns an update that a client is about to send through the given directory.
+func (l *ledger) newUpdate(dir, machine string) *update {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	u := &update{key: fmt.Sprint(keyPrefix, len(l.updates), "/", machine), foreign: l.disk(dir).foreign, copies: map[string]bool{}}
+	for voter, counts := range l.voters {
+		if counts {
+			u.copies[voter] = true
+		}
+	}
+	l.updates = append(l.updates, u)
+	return u
+}
+
+func (l *ledger) noteAcknowledged(u *update) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	u.ackedAt = time.Now()
+}
+
+// noteLocalRead checks the result of a serializable read.
+func (l *ledger) noteLocalRead(dir, machine string, held keys) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.observe(dir, machine, held)
+}
+
+// observe records what a directory holds, and checks that all of it belongs to the client's cluster.
+func (l *ledger) observe(dir, machine string, held keys) {
+	d := l.disk(dir)
+	d.holds = held
+	for _, u := range l.updates {
+		if held[u.key] && u.foreign != d.foreign {
+			l.breachLocked(foreignData, "a client of %s has read %s, which belongs to another cluster", machine, u.key)
+		}
+		if _, votes := l.voters[dir]; held[u.key] && votes {
+			u.copies[dir] = true
+		}
+	}
+}
+
+// noteRead checks the result of a linearizable read, which must contain every update that was acknowledged before its start.
+func (l *ledger) noteRead(dir, machine string, start time.Time, held keys) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	d := l.disk(dir)
+	missing := func(u *update) bool {
+		return !u.foreign && !u.ackedAt.IsZero() && u.ackedAt.Before(start) && !held[u.key]
+	}
+	lost := slices.IndexFunc(l.updates, func(u *update) bool { return missing(u) && u.excuse == "" })
+	if lost >= 0 && len(held) == 0 && d.unreachable && !d.foreign {
+		d.foreign = true
+		d.accidental = true
+		l.excluded[firstMemberUnreachable] = true
+	}
+	l.observe(dir, machine, held)
+	if d.foreign {
+		return
+	}
+	if lost >= 0 {
+		u := l.updates[lost]
+		l.breachLocked(lostUpdate, "a linearizable read on %s lacks %s, which was acknowledged at %s", machine, u.key, u.ackedAt.Format("15:04:05.000"))
+	}
+	for _, u := range l.updates {
+		if missing(u) && u.excuse != "" {
+			l.excluded[u.excuse] = true
+		}
+	}
+	d.outdated = false
+	if d.readAt.IsZero() {
+		d.readAt = start
+	}
+	if _, votes := l.voters[dir]; votes && start.Sub(d.readAt) > timeToVote {
+		l.voters[dir] = true
+	}
+}
+
+// replace records that an action has replaced the contents of a directory, and excuses the updates that this may lose.
+func (l *ledger) replace(dir string, with *disk) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.disks[dir] = with
+	for _, u := range l.updates {
+		if _, counts := u.copies[dir]; counts {
+			u.copies[dir] = with.holds[u.key]
+		}
+		if u.excuse == "" {
+			u.excuse = l.excuseFor(u)
+		}
+	}
+	established := 0
+	for voter := range l.voters {
+		if d := l.disk(voter); d.founding || !d.readAt.IsZero() && time.Since(d.readAt) > timeToVote {
+			established++
+		}
+	}
+	l.lostVotes = l.lostVotes || 2*established <= len(l.voters)
+}
+
+// timeToVote is the time within which a new disk must have a vote, once it has caught up. It is more than six lease periods.
+const timeToVote = 5 * time.Second
+
+// noteFounded records that the initial cluster runs, so that the present disks have their votes.
+func (l *ledger) noteFounded() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, d := range l.disks {
+		d.founding = true
+	}
+	for dir := range l.voters {
+		l.voters[dir] = true
+	}
+}
+
+func (l *ledger) excuseFor(u *update) string {
+	var copies, destroyed, holders int
+	var anyOutdated bool
+	for dir := range l.voters {
+		d := l.disk(dir)
+		anyOutdated = anyOutdated || d.outdated && !d.holds[u.key]
+		if d.holds[u.key] {
+			holders++
+		}
+		if intact, counts := u.copies[dir]; counts {
+			copies++
+			if !intact {
+				destroyed++
+			}
+		}
+	}
+	switch {
+	case 2*destroyed > copies:
+		return majorityDestroyed
+	case anyOutdated && 2*holders <= len(l.voters):
+		// The others can form a majority without the update, because the outdated one does not know what it has lost.
+		return olderCopyVotes
+	}
+	return ""
+}
+
+// mayHaveForked reports whether the actions have excused an update. Only then can there be two legitimate histories.
+func (l *ledger) mayHaveForked() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.ContainsFunc(l.updates, func(u *update) bool { return u.excuse != "" })
+}
+
+// keepOnly records that the operator has chosen a history. The updates in kept must survive, and all others may be lost.
+func (l *ledger) keepOnly(kept keys) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, u := range l.updates {
+		if kept[u.key] {
+			u.excuse = ""
+		} else if u.excuse == "" {
+			u.excuse = historyChosen
+		}
+	}
+}
+
+// forget records that the operator has moved a directory away because a step demanded it. That excuses no update.
+func (l *ledger) forget(dir string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.disks[dir] = &disk{}
+}
+
+// missingFrom returns the number of acknowledged updates that a directory lacked at its last read, among those before a time.
+func (l *ledger) missingFrom(dir string, before time.Time) (count int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, u := range l.updates {
+		if !u.foreign && !u.ackedAt.IsZero() && u.ackedAt.Before(before) && !l.disk(dir).holds[u.key] {
+			count++
+		}
+	}
+	return count
+}
+
+// heldBy returns the updates that all of the directories hold, apart from those that are empty or foreign.
+func (l *ledger) heldBy(dirs []string) (common keys) {
+	for _, dir := range dirs {
+		if !l.hasHistory(dir) {
+			continue
+		}
+		holds := l.state(dir).holds
+		if common == nil {
+			common = holds
+		}
+		maps.DeleteFunc(common, func(key string, _ bool) bool { return !holds[key] })
+	}
+	return common
+}
+
+func (l *ledger) exclude(exclusion string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.excluded[exclusion] = true
+}

@@ -1,0 +1,155 @@
+//go:build e2e
+
+package operators
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+)
+
+// An outcome is the result of running a sequence with one binary.
+type outcome struct {
+	Events []string
+	Failed []int // the positions of the actions whose commands have failed
+	// Breaches holds an example for each kind of failure that needs no comparison.
+	Breaches map[string]string
+	// Excluded lists the exclusions of the guarantees without which there would be a breach.
+	Excluded []string
+
+	// These fields describe the end of the sequence, before any advice was followed.
+	Serving   []string          // the voters that serve
+	Idle      map[string]string // the other members that should serve, each with the end of its log
+	Missing   int               // the most acknowledged updates that a serving member lacks
+	LostVotes bool              // see ledger.lostVotes
+	Status    string            // the output of arakoon status, if a member is idle
+
+	Followed []string // the steps that were then followed
+}
+
+// run performs a sequence. The operator then repairs whatever is obviously broken, and follows the advice if no member serves.
+func (s *site) run(seq sequence) outcome {
+	s.found(seq.form)
+	for i, a := range seq.actions {
+		var machines []*machine
+		for _, id := range a.machines {
+			machines = append(machines, s.machine(id))
+		}
+		s.logf("%v", a)
+		if err := verbs[a.verb].do(s, machines...); err != nil {
+			s.logf("  failed: %v", err)
+			s.outcome.Failed = append(s.outcome.Failed, i)
+		}
+		s.noteIsolation()
+		time.Sleep(pause)
+	}
+
+	s.logf("repair the network, and start all members with their usual flags")
+	_ = s.heal()
+	for _, m := range s.wanted() {
+		if m.started != m.usual && !m.started.forced {
+			s.kill(m)
+		}
+	}
+	s.describeEnd(s.settle(finalDeadline))
+	if s.Arakoon != "" && len(s.outcome.Serving) == 0 {
+		s.followAdvice()
+	}
+
+	for _, m := range s.machines {
+		s.kill(m)
+	}
+	s.outcome.Breaches = s.ledger.breaches
+	s.outcome.Excluded = slices.Sorted(maps.Keys(s.ledger.excluded))
+	return s.outcome
+}
+
+// maxRestarts is how often a member that exits is started again at the end, as its supervisor would do.
+const maxRestarts = 3
+
+// settle starts the members, and waits until all that keep running serve one cluster. It returns those that serve.
+func (s *site) settle(deadline time.Duration) []*machine {
+	restarts := map[*machine]int{}
+	since := time.Now()
+	var split string
+	s.await(deadline, func() bool {
+		for _, m := range s.wanted() {
+			if !m.isRunning() && restarts[m] <= maxRestarts {
+				restarts[m]++
+				s.start(m)
+				since = time.Now()
+			}
+			s.signal(m, syscall.SIGCONT)
+		}
+		split = ""
+		active := s.filter(func(m *machine) bool { return m.member && m.isRunning() && m.client.hasServed(since) })
+		idle := func(m *machine) bool { return m.isRunning() && !m.learner && !slices.Contains(active, m) }
+		if len(active) > 1 {
+			// A node that has created a cluster by accident counts too.
+			split = s.findSplit(slices.DeleteFunc(slices.Clone(active), func(m *machine) bool { return s.ledger.state(m.started.dir).unrelated() }))
+			time.Sleep(pause)
+		}
+		return split == "" && !slices.ContainsFunc(s.wanted(), idle) && time.Since(since) > 2*pause
+	})
+	if split != "" && deadline == finalDeadline {
+		s.ledger.breach(twoClusters, "%s", split)
+	}
+	// A member that has served only for a moment does not count.
+	last := time.Now()
+	s.awaitService(actionDeadline, s.serving(since))
+	return s.serving(last)
+}
+
+// findSplit writes a key through each machine, and describes a machine that does not have the key of another.
+func (s *site) findSplit(serving []*machine) string {
+	key := "probe/" + time.Now().String()
+	for _, writer := range serving {
+		err := writer.client.call(s.t.Context(), func(ctx context.Context) error {
+			_, err := pb.NewKVClient(writer.client.conn).Put(ctx, &pb.PutRequest{Key: []byte(key + writer.id)})
+			return err
+		})
+		for _, reader := range serving {
+			var found *pb.RangeResponse
+			if err == nil && reader.client.call(s.t.Context(), func(ctx context.Context) (err error) {
+				found, err = pb.NewKVClient(reader.client.conn).Range(ctx, &pb.RangeRequest{Key: []byte(key + writer.id)})
+				return err
+			}) == nil && found.Count == 0 {
+				return writer.id + " and " + reader.id + " both accept updates, and " + reader.id + " lacks those of " + writer.id
+			}
+		}
+	}
+	return ""
+}
+
+func (s *site) describeEnd(serving []*machine) {
+	o := &s.outcome
+	o.Idle = map[string]string{}
+	o.LostVotes = s.ledger.lostVotes
+	end := time.Now()
+	if len(serving) > 0 {
+		// A change of the members that has timed out may have taken effect since.
+		_ = serving[0].client.call(s.t.Context(), func(ctx context.Context) error {
+			_, err := s.readMembers(ctx, serving[0].client)
+			return err
+		})
+	}
+	s.awaitService(actionDeadline, serving) // so that each of them reads once more
+	for _, m := range s.wanted() {
+		switch {
+		case slices.Contains(serving, m):
+			o.Serving = append(o.Serving, m.id)
+			o.Missing = max(o.Missing, s.ledger.missingFrom(m.started.dir, end))
+		case !m.learner:
+			o.Idle[m.id] = s.lastLine(m)
+		}
+	}
+	s.logf("serving: %s", strings.Join(o.Serving, ", "))
+	if s.Arakoon != "" && len(o.Idle) > 0 {
+		o.Status, _ = s.arakoon(s.members(), "status") // the exit status reports the problem
+	}
+}
