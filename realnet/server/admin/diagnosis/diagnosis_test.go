@@ -86,7 +86,7 @@ const (
 
 var (
 	nearlyFull = health(2, func(h *clusterinfo.Health) { h.DiskFree = 9 << 30 })
-	refusal    = fmt.Errorf("no connection to c: %w", &certs.Error{Reason: certs.Expired})
+	errRefusal = fmt.Errorf("no connection to c: %w", &certs.Error{Reason: certs.Expired})
 	ending     = remedy.Wrap(errors.New("the certificate expires in 9 days"), certs.Renew)
 )
 
@@ -134,7 +134,7 @@ func TestDiagnosis(t *testing.T) {
 		{3, []event{health(2, func(h *clusterinfo.Health) { h.Behind, h.Lag = true, 20000 })}, "c is catching up and is 20000 instances behind", spareOne},
 		{3, []event{health(2, func(h *clusterinfo.Health) { h.Waiting = "it is no member. Next: add it" })}, "c reports: it is no member. Next: add it", spareOne},
 		{3, []event{warn(0, ending), warn(1, ending)}, "a and b report: " + ending.Error(), spareOne},
-		{3, []event{down(2), warn(0, ending), warn(1, refusal)}, "b reports: " + refusal.Error(), spareNone},
+		{3, []event{down(2), warn(0, ending), warn(1, errRefusal)}, "b reports: " + errRefusal.Error(), spareNone},
 		{3, []event{func(c *Cluster) { c.Local.Changing, c.Local.Members[2].Leaving = true, true }}, "A membership change is in progress: c is leaving. Next: wait", spareOne},
 		{3, []event{health(2, func(h *clusterinfo.Health) { h.Build = "v2" })}, "The nodes run different versions: v1 on a and b; v2 on c. Next:", spareOne},
 		{3, []event{holds(0, 8), holds(2, 8)}, "a and c report: the protocol version is held at 8", spareOne},
