@@ -15,7 +15,7 @@ func TestJoining_OnlyTheRightMachinesJoin(t *testing.T) {
 	const firstRun = 290000000000001
 	require.Equal(t, "bare joining", config.PresetOf(firstRun))
 	var marks cluster.MarkCounts
-	for seed := range seeds(4, 100) {
+	for seed := range seeds(5, 100) {
 		r := Run(config.SameFocus(firstRun, seed))
 		require.Nil(t, r.Failure, "seed %d", r.Seed)
 		marks.AddSeed(r.Marks)

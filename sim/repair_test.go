@@ -271,7 +271,7 @@ func TestRepair_WithoutAnIntactCopyNoStoreIsGivenUp(t *testing.T) {
 		}
 		for _, n := range s.Nodes {
 			s.until("the end of the attempts", func() bool { return s.repair(n).Stuck })
-			require.Contains(t, advice.Repair(new(s.Status(n))), "arakoon cluster recover")
+			require.Contains(t, advice.Repair(new(s.Status(n))).String(), "arakoon cluster recover")
 		}
 		s.Wait(30)
 		elections := s.Stats.Elections

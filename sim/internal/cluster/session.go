@@ -3,6 +3,7 @@ package cluster
 import (
 	"github.com/openvstorage/arakoon-go/core/connorder"
 	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
@@ -158,7 +159,7 @@ func (p *Conn) settle(r *Request, o outcome) {
 // exceptions, because other updates can still succeed.
 func (r *Request) closesConn() bool {
 	return r.Outcome == Success && r.result.Code.Closes() ||
-		r.Outcome == NothingHappened && r.Refused != replica.ErrDiskFull.Error() && !r.finalRefusal
+		r.Outcome == NothingHappened && r.Refused != advice.Explain(replica.ErrDiskFull).Error() && !r.finalRefusal
 }
 
 // sendResponses sends the responses that are ready, in request order.

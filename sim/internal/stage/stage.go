@@ -7,6 +7,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
@@ -236,7 +237,7 @@ func (wr *Writer) onResponse(r *cluster.Request) {
 		wr.last = wr.s.Now
 	case cluster.NothingHappened:
 		wr.Refused++
-		if r.Refused == replica.ErrDiskFull.Error() {
+		if r.Refused == advice.Explain(replica.ErrDiskFull).Error() {
 			wr.Full++
 		}
 	case cluster.Unknown:
