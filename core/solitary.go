@@ -43,7 +43,8 @@ const (
 type solitary struct {
 	state       Solitude
 	listenUntil Time   // the node does not bootstrap before this time
-	caller      string // name of the node whose call has last delayed the bootstrap
+	caller      string // name of a node whose calls delay the bootstrap
+	calledAt    Time   // time of the last call from caller
 }
 
 func (n *Node) listsOnlyItself() bool { return len(n.members.configured) == 1 }
@@ -68,7 +69,11 @@ func (n *Node) onCalled(c Called) {
 // the caller. Any other caller may have reached a reused address, and has an effect only while it keeps calling.
 func (n *Node) onCalledWithoutVote(c Called, ownCluster bool) {
 	s := &n.solitary
-	s.caller = c.Name
+	// The host logs each change of the caller, so several callers must not take turns.
+	if s.caller == "" || s.caller == c.Name || n.now >= s.calledAt.Add(callMemory) {
+		s.caller = c.Name
+		s.calledAt = n.now
+	}
 	s.listenUntil = max(s.listenUntil, n.now.Add(callMemory))
 	if ownCluster {
 		s.listenUntil = Never
@@ -107,8 +112,8 @@ func (n *Node) Solitude() Solitude { return n.solitary.state }
 // belonged has called it.
 func (n *Node) StoppedByCall() bool { return n.solitary.state == SolitudeStopped && n.FoundedAlone() }
 
-// Listening reports whether calls, or the wait for them, keep this node from bootstrapping. caller is the node
-// that has called last, or empty.
+// Listening reports whether calls, or the wait for them, keep this node from bootstrapping. caller is a node
+// that has called recently, or empty.
 func (n *Node) Listening() (listening bool, caller string) {
 	s := &n.solitary
 	return n.blank() && n.now < s.listenUntil && s.state != SolitudeConfirmed, s.caller

@@ -52,6 +52,20 @@ func TestSolitary_ADoubtfulCallerDelaysTheBootstrapOnlyWhileItCalls(t *testing.T
 	}
 }
 
+func TestSolitary_TheReportedCallerChangesOnlyWhenItStopsCalling(t *testing.T) {
+	c, a := wipedFirstMember(t)
+	callerAfter := func(names ...string) string {
+		for _, name := range names {
+			c.step(a, Called{Name: name, OtherClusterID: true})
+			c.run(callMemory / 3)
+		}
+		_, caller := a.node.Listening()
+		return caller
+	}
+	require.Equal(t, "b", callerAfter("b", "c", "b", "c", "b", "c"))
+	require.Equal(t, "c", callerAfter("c", "c"))
+}
+
 func TestSolitary_ServeAloneOverridesTheRefusalForGood(t *testing.T) {
 	c, a := wipedFirstMember(t)
 	c.step(a, Called{Name: "b", OtherClusterID: true})

@@ -56,8 +56,9 @@ const wayBack = "on each node, move everything but member.etcd out of the data d
 	"and start etcd. The lost node must then stay off, or return with an empty directory"
 
 // BesideConversion is a step for an empty node. It refers to the logs, because a member that waits for a conversion responds to no client.
+// The empty node must stop first, because it may create a cluster once the calls of the others end.
 const BesideConversion = "If the other members log that they are converting etcd's data, as after etcdutl snapshot " +
-	"restore, follow the step in their logs"
+	"restore, stop this node first, and then follow the step in their logs"
 
 // StopFirst is the step for an operator whose recovered or restored cluster has yielded, or would yield.
 const StopFirst = "To replace a cluster that serves, which gives up its updates, stop all of its nodes first, and then " +

@@ -2,6 +2,7 @@ package peer
 
 import (
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/realnet/address"
 	"github.com/openvstorage/arakoon-go/realnet/peer/handshake"
 )
 
@@ -32,16 +33,17 @@ func (t *Transport) noteForeignHello(in *incoming, h handshake.Hello) {
 
 // noteIntroduction reports a call from a node that lists this one. Release 0.4.0 sends no listing, so its call
 // counts if this node does not know the caller.
-func (t *Transport) noteIntroduction(in *incoming, h handshake.Hello, listing handshake.Listing, address string) {
+func (t *Transport) noteIntroduction(in *incoming, h handshake.Hello, listing handshake.Listing, announced string) {
 	if listing.Address != "" || in.version < listingSince && in.peer == nil && hasCluster(h) {
 		t.reportCall(in, core.Called{
-			Name: h.From, Address: address, Listed: listing.Address, HasMaster: listing.HasMaster, KnowsDisk: in.caller.Proven,
+			Name: h.From, Address: announced, Listed: listing.Address, HasMaster: listing.HasMaster, KnowsDisk: in.caller.Proven,
 		})
 	}
 }
 
+// reportCall ignores a name that no node can have, because the name is shown to operators as a part of their next step.
 func (t *Transport) reportCall(in *incoming, c core.Called) {
-	if t.cfg.Called != nil && (c.KnowsDisk || t.waitTurn(in)) {
+	if t.cfg.Called != nil && address.ValidNodeName(c.Name) && (c.KnowsDisk || t.waitTurn(in)) {
 		t.cfg.Called(c)
 	}
 }

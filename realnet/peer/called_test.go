@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
@@ -45,6 +46,29 @@ func TestCalled_ReportsHowTheCallersClusterListsThisNode(t *testing.T) {
 func TestCalled_ReportsACallerWithAnotherClusterID(t *testing.T) {
 	_, calls := callsTo(t, "other")
 	require.Equal(t, core.Called{Name: "n0", OtherClusterID: true}, <-calls)
+}
+
+func TestCalled_ReportsAProbeOnlyIfItNamesItsCallerAndThisNode(t *testing.T) {
+	calls := make(chan core.Called, 4)
+	e := endpoints(t, 1, func(_ int, c *Config) {
+		c.ProbeResponse = func() any { return "response" }
+		c.Called = func(call core.Called) { calls <- call }
+	})[0]
+	probe := func(caller, member string) {
+		target := e.cfg.Nodes[0]
+		target.Name = member
+		var response string
+		require.NoError(t, Probe(t.Context(), certs.Dialer{}, caller, &target, &response))
+		require.Equal(t, "response", response)
+	}
+	probe("", "n0")
+	probe("n1", "other")
+	probe("n1. Next: run this", "n0")
+	probe("n2", "n0")
+	nettest.Eventually(t, "a call", func() bool { return len(calls) > 0 })
+	require.Equal(t, core.Called{Name: "n2", OtherClusterID: true}, <-calls)
+	e.Close() // waits for the handlers of the other probes
+	require.Empty(t, calls)
 }
 
 func TestTransport_SendsNoAcceptToAnotherDiskThanTheVoters(t *testing.T) {

@@ -30,8 +30,10 @@ const (
 	probeRequest = "GET /version HTTP/1.0\r\nUser-Agent: " + probeAgent + "\r\n" +
 		callerHeader + ": %s\r\n" + memberHeader + ": %s\r\n\r\n"
 
-	probeTimeout  = 2 * time.Second
-	maxProbeBytes = 64 << 10 // limits the request and the response
+	probeTimeout = 2 * time.Second
+	// maxProbeRequestBytes suffices for two names. Parsing thousands of headers would let anyone use up the CPU.
+	maxProbeRequestBytes  = 1 << 10
+	maxProbeResponseBytes = 64 << 10
 )
 
 // Probe decodes the response of the process at the first reachable messaging address of n into response. caller is the name
@@ -54,7 +56,7 @@ func probeAddress(ctx context.Context, dialer certs.Dialer, caller, node, addres
 	}
 	closeOnDone(ctx, conn)
 	_, _ = fmt.Fprintf(conn, probeRequest, caller, node) // reading reports the cause of a failure
-	response, err := http.ReadResponse(bufio.NewReader(io.LimitReader(conn, maxProbeBytes)), nil)
+	response, err := http.ReadResponse(bufio.NewReader(io.LimitReader(conn, maxProbeResponseBytes)), nil)
 	if err != nil {
 		return err
 	}
@@ -69,12 +71,12 @@ func probeAddress(ctx context.Context, dialer certs.Dialer, caller, node, addres
 // caller, it returns an error.
 func AnswerProbe(conn net.Conn, first []byte, rule *certs.PeerRule, response any) (http.Header, error) {
 	_ = conn.SetDeadline(time.Now().Add(probeTimeout)) // if this fails, so does the read
-	input := io.LimitReader(io.MultiReader(bytes.NewReader(first), conn), maxProbeBytes)
+	input := io.LimitReader(io.MultiReader(bytes.NewReader(first), conn), maxProbeRequestBytes)
 	request, err := http.ReadRequest(bufio.NewReader(input))
 	if err != nil || request.UserAgent() != probeAgent {
 		return nil, errors.New("the request is not a probe")
 	}
-	// The caller's address is not checked, because a probe has no more effect than a hello from another cluster.
+	// The caller's address is not checked, because the response changes nothing.
 	if c := tlslistener.Describe(conn); c.Encrypted && !rule.Unverified {
 		if err := rule.CheckAllowed(c.Identity.Leaf); err != nil {
 			return nil, err
@@ -90,7 +92,9 @@ func (t *Transport) answerProbe(in *incoming, first [4]byte) bool {
 		return false
 	}
 	header, err := AnswerProbe(in.conn, first[:], t.cfg.Rule, t.cfg.ProbeResponse())
-	if caller := header.Get(callerHeader); caller != "" && header.Get(memberHeader) == t.cfg.Name {
+	caller := header.Get(callerHeader)
+	// A call has the effect of a hello from another cluster, so it needs the same certificate.
+	if header.Get(memberHeader) == t.cfg.Name && t.checkCertificate(in.conn, caller) == nil {
 		t.reportCall(in, core.Called{Name: caller, OtherClusterID: true})
 	}
 	return err == nil

@@ -171,10 +171,10 @@ func describeWait(v recovery.Verdict, restored bool) string {
 	if !v.Missing[0].IsMember {
 		return "looking for the nodes that --initial-cluster lists and the restored directory does not: " + missing
 	}
-	next := "if a member or its disk is lost, go back to etcd as in docs/guides/etcd-binary.md, and remove or replace it there"
+	next := "if a member or its disk is lost, stop that member first, go back to etcd as in docs/guides/etcd-binary.md, and remove or replace it there"
 	if restored {
-		next = "restore the same snapshot on every member. If a machine is not available, restore the snapshot again with " +
-			"an --initial-cluster that lists only the others, and add that member later"
+		next = "stop any member that runs with an empty directory, and restore the same snapshot on every member. If a machine " +
+			"is not available, restore the snapshot again with an --initial-cluster that lists only the others, and add that member later"
 	}
 	return "waiting until all members run Arakoon on their etcd directories. Missing: " + missing + ". Next: " + next
 }
