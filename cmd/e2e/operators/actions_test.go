@@ -120,7 +120,6 @@ func (s *site) found(form string) {
 		}
 	}
 	s.requireService() // so that each member has read the first updates
-	s.ledger.noteFounded()
 }
 
 func (s *site) requireService() {
@@ -199,8 +198,7 @@ func (s *site) rollBack(machines ...*machine) error {
 	s.copyDir(m.usual.dir+".image", m.usual.dir)
 	image := *m.saved
 	image.outdated = true
-	image.readAt = time.Time{} // the others may notice that it is older, and then withdraw its vote
-	image.founding = false
+	image.established = false // the others may notice that it is older, and then withdraw its vote
 	s.ledger.replace(m.usual.dir, &image)
 	return nil
 }

@@ -161,9 +161,7 @@ func (s *site) recoverAsAdvised(st step, match []string) bool {
 		s.settle(waitDeadline)
 		return false
 	}
-	if s.ledger.mayHaveForked() {
-		s.ledger.keepOnly(s.ledger.state(survivor[0].usual.dir).holds)
-	}
+	s.ledger.keepOnly(s.ledger.state(survivor[0].usual.dir).holds)
 	return true
 }
 
@@ -186,8 +184,11 @@ func (s *site) restoreAgain(step, []string) bool {
 	return s.restore(s.members()...) == nil
 }
 
-// goBackToEtcd follows the guide for a conversion that cannot complete.
+// goBackToEtcd follows the guide for a conversion that cannot complete. It does not apply if etcd has never run.
 func (s *site) goBackToEtcd(step, []string) bool {
+	if !s.hasRunEtcd {
+		return false
+	}
 	s.stop(s.machines...)
 	for _, m := range s.wanted() {
 		if _, err := os.Stat(filepath.Join(m.usual.dir, "member.etcd")); err == nil {
@@ -216,8 +217,6 @@ func (s *site) startEmpty(names []string) bool {
 		m.usual.state = "existing"
 		m.usual.others = s.othersOf(m, s.members())
 	}
-	if s.ledger.mayHaveForked() {
-		s.ledger.keepOnly(s.ledger.heldBy(dirsOf(s.wanted())))
-	}
+	s.ledger.keepOnly(s.ledger.heldBy(dirsOf(s.wanted())))
 	return len(machines) > 0
 }

@@ -3,12 +3,16 @@
 package operators
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io"
+	"net/http"
 	"os"
+	"regexp"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -32,13 +36,16 @@ const keyPrefix = "update/"
 
 // A client reads and writes through one process, and reports all results to the ledger.
 type client struct {
-	conn   *grpc.ClientConn
+	conn       *grpc.ClientConn
+	web        *http.Client
+	metricsURL string
+
 	ledger *ledger
 	dir    string // of the process
 	name   string // of its machine
 
 	token  atomic.Value // string
-	served atomic.Int64 // the start of the last round with a successful read and write, in Unix nanoseconds
+	served atomic.Int64 // the start of the last round with a successful read and write on a voter, in Unix nanoseconds
 
 	cancel context.CancelFunc
 	rounds sync.WaitGroup
@@ -46,6 +53,7 @@ type client struct {
 
 func (s *site) newClient(m *machine) *client {
 	security := insecure.NewCredentials()
+	web := &http.Transport{DisableKeepAlives: true}
 	if s.tls {
 		// As with kubeadm, a client on a machine uses the certificate of that machine.
 		own, err := tls.LoadX509KeyPair(s.Certificates[m.id]+".crt", s.Certificates[m.id]+".key")
@@ -55,6 +63,7 @@ func (s *site) newClient(m *machine) *client {
 		config := &tls.Config{Certificates: []tls.Certificate{own}, RootCAs: x509.NewCertPool()}
 		require.True(s.t, config.RootCAs.AppendCertsFromPEM(ca))
 		security = credentials.NewTLS(config)
+		web.TLSClientConfig = config
 	}
 	conn, err := grpc.NewClient(fmt.Sprint("passthrough:///", m.IP, ":", clientPort), grpc.WithNoProxy(),
 		grpc.WithTransportCredentials(security), grpc.WithConnectParams(grpc.ConnectParams{
@@ -62,7 +71,8 @@ func (s *site) newClient(m *machine) *client {
 	require.NoError(s.t, err)
 
 	ctx, cancel := context.WithCancel(context.Background())
-	c := &client{conn: conn, ledger: s.ledger, dir: m.started.dir, name: m.id, cancel: cancel}
+	c := &client{conn: conn, ledger: s.ledger, dir: m.started.dir, name: m.id, cancel: cancel,
+		web: &http.Client{Transport: web, Timeout: requestTimeout}, metricsURL: s.url(m, clientPort) + "/metrics"}
 	c.rounds.Go(func() {
 		for harness.Sleep(ctx, pause) == nil {
 			c.round(ctx)
@@ -82,7 +92,7 @@ func (c *client) close() {
 	_ = c.conn.Close()
 }
 
-// hasServed reports whether a read and a write that began after the given time have succeeded.
+// hasServed reports whether a read and a write that began after the given time have succeeded, and the node had its vote.
 func (c *client) hasServed(since time.Time) bool { return c.served.Load() > since.UnixNano() }
 
 // round reads all keys, and writes a new one. If the node serves no linearizable read, it learns what the node holds.
@@ -96,6 +106,11 @@ func (c *client) round(ctx context.Context) {
 		return
 	}
 	c.ledger.noteRead(c.dir, c.name, start, held)
+	// The metrics are expensive, so a process that has had its vote is not asked again.
+	votes := c.served.Load() != 0 || c.hasVote(ctx)
+	if votes {
+		c.ledger.noteVote(c.dir)
+	}
 	u := c.ledger.newUpdate(c.dir, c.name)
 	err = c.call(ctx, func(ctx context.Context) error {
 		_, err := pb.NewKVClient(c.conn).Put(ctx, &pb.PutRequest{Key: []byte(u.key)})
@@ -103,9 +118,29 @@ func (c *client) round(ctx context.Context) {
 	})
 	if err == nil {
 		c.ledger.noteAcknowledged(u)
+	}
+	if err == nil && votes {
 		c.served.Store(start.UnixNano())
 	}
 }
+
+// hasVote reports whether the node responds, and has a vote according to its metrics.
+func (c *client) hasVote(ctx context.Context) bool {
+	request, _ := http.NewRequestWithContext(ctx, http.MethodGet, c.metricsURL, nil) // the URL is valid
+	response, err := c.web.Do(request)
+	if err != nil {
+		return false
+	}
+	defer response.Body.Close()
+	page, _ := io.ReadAll(response.Body) // a partial page lacks the metric or has its true value
+	if value := votesMetric.FindSubmatch(page); value != nil {
+		return string(value[1]) == "1"
+	}
+	return bytes.Contains(page, []byte("\netcd_server_is_learner 0\n"))
+}
+
+// votesMetric is more exact than etcd's metric, because it is 0 for a voter whose disk was rolled back.
+var votesMetric = regexp.MustCompile(`\narakoon_votes(?:\{.*\})? (\d)\n`)
 
 func (c *client) read(ctx context.Context, local bool) (held keys, err error) {
 	err = c.call(ctx, func(ctx context.Context) error {

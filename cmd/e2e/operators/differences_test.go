@@ -42,7 +42,7 @@ type difference struct {
 	after []string
 	// sign must match the output of arakoon status, or the end of the log of a member that does not serve.
 	sign *regexp.Regexp
-	// lostVotes requires that the actions have left no majority of established disks at some time.
+	// lostVotes requires that the actions have left no majority that can vote.
 	lostVotes bool
 }
 
@@ -96,11 +96,13 @@ var differences = []difference{
 // refusedByEtcd is the reason if the two clusters cannot be compared with respect to a machine. See waitsSection.
 const refusedByEtcd = "etcd has refused to remove this member, because another one was unhealthy, and Arakoon has not"
 
+// unhealthy matches the errors with which etcd's --strict-reconfig-check refuses a change.
+var unhealthy = regexp.MustCompile(`etcdserver: unhealthy cluster|not enough started members`)
+
 // explain returns the reason why a machine serves only with etcd, or "" if that is a fault.
 func (v *verdict) explain(machine string) string {
-	for _, failed := range v.etcd.Failed {
-		a := v.sequence.actions[failed]
-		if a.verb == "remove" && a.machines[0] == machine && !slices.Contains(v.ours.Failed, failed) {
+	for i, a := range v.sequence.actions {
+		if a.verb == "remove" && a.machines[0] == machine && unhealthy.MatchString(v.etcd.Failed[i]) && v.ours.Failed[i] == "" {
 			return refusedByEtcd
 		}
 	}
@@ -156,7 +158,15 @@ func TestTheLedgerExcusesALossOnlyForItsReasons(t *testing.T) {
 		{"an image beside two holders", all, func(l *ledger) { l.replace("a", &disk{outdated: true}) }, ""},
 		{"an image beside one holder", all[:2], func(l *ledger) { l.replace("a", &disk{outdated: true}) }, olderCopyVotes},
 		{"a step of the advice", all, func(l *ledger) { l.forget("a"); l.forget("b") }, ""},
-		{"a choice against the update", all, func(l *ledger) { l.keepOnly(nil) }, historyChosen},
+		{"a choice against an update that contradicts nothing", all, func(l *ledger) { l.keepOnly(keys{"other": true}) }, ""},
+		{"a choice of a history that the update contradicts", all, func(l *ledger) {
+			l.updates[0].contradicts = keys{"other": true}
+			l.keepOnly(keys{"other": true})
+		}, historyChosen},
+		{"a choice among copies that have all lost the other update", all, func(l *ledger) {
+			l.updates[0].contradicts = keys{"other": true}
+			l.keepOnly(nil)
+		}, ""},
 		{"a choice for the update", all, func(l *ledger) { l.keepOnly(l.state("a").holds) }, ""},
 		{"an unreachable empty node", all, func(l *ledger) { l.replace("c", &disk{}); l.noteUnreachable("c") }, firstMemberUnreachable},
 		{"an unreachable node with data", all, func(l *ledger) { l.noteUnreachable("c") }, ""},
@@ -184,5 +194,29 @@ func TestADifferenceNeedsItsActionAndItsSign(t *testing.T) {
 	} {
 		v := verdict{sequence: sequence{actions: actions(c.actions)}, ours: c.ours}
 		require.Equal(t, c.accepted, v.explain("a") != "", c.actions)
+	}
+}
+
+func TestOnlyEtcdsCheckOfHealthExcusesARemovedMember(t *testing.T) {
+	const refusal = "rpc error: code = Unavailable desc = etcdserver: unhealthy cluster"
+	explain := func(machine string, etcd, ours map[int]string) string {
+		v := verdict{sequence: sequence{actions: actions("kill a; remove b")}, etcd: outcome{Failed: etcd}, ours: outcome{Failed: ours}}
+		return v.explain(machine)
+	}
+	require.Equal(t, refusedByEtcd, explain("b", map[int]string{1: refusal}, nil))
+	require.Empty(t, explain("c", map[int]string{1: refusal}, nil))
+	require.Empty(t, explain("b", map[int]string{1: "context deadline exceeded"}, nil))
+	require.Empty(t, explain("b", map[int]string{1: refusal}, map[int]string{1: "no quorum"}))
+}
+
+func TestALossThatEtcdAvoidsFailsUnlessAMajorityWasDestroyed(t *testing.T) {
+	for excuse := range exclusions {
+		v := verdict{ours: outcome{Losses: []string{majorityDestroyed, excuse}}, etcd: outcome{Serving: []string{"a"}}}
+		v.compare()
+		require.Equal(t, excuse != majorityDestroyed, v.worst() == etcdKeepsMore, excuse)
+
+		v.etcd.Losses = []string{excuse}
+		v.compare()
+		require.Empty(t, v.worst(), excuse)
 	}
 }

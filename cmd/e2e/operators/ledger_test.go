@@ -13,6 +13,15 @@ import (
 // keys is a set of updates.
 type keys map[string]bool
 
+func (k keys) intersects(other keys) bool {
+	for key := range k {
+		if other[key] {
+			return true
+		}
+	}
+	return false
+}
+
 // A disk is what the test knows about one data directory. Its zero value stands for an empty directory.
 type disk struct {
 	holds keys // the updates that a client has read there. The directory may hold more.
@@ -26,10 +35,10 @@ type disk struct {
 	unreachable bool
 	// accidental is true if the node has therefore created a new cluster, which is foreign. It must stop once it is called.
 	accidental bool
-	// readAt is the time of the first linearizable read, or zero.
-	readAt time.Time
-	// founding is true for a disk of the initial cluster.
-	founding bool
+	// established is true once the node has reported its vote after a linearizable read.
+	established bool
+	// lacks holds the acknowledged updates that were missing from the last linearizable read.
+	lacks keys
 }
 
 func (d *disk) unrelated() bool { return d.foreign && !d.accidental }
@@ -42,6 +51,8 @@ type update struct {
 	// copies has an entry for each directory of a voter that should hold the update. The entry is false while the actions
 	// have destroyed that copy.
 	copies map[string]bool
+	// contradicts holds the acknowledged updates that its cluster had lost when this one was sent. No history has both.
+	contradicts keys
 	// excuse is the exclusion of the guarantees under which the update may be lost, or empty.
 	excuse string
 }
@@ -56,8 +67,6 @@ type ledger struct {
 
 	breaches map[string]string // the first example for each kind of failure
 	excluded map[string]bool   // the exclusions that were needed
-	// lostVotes is true if the actions have at some time left no majority of voters with an established disk.
-	lostVotes bool
 }
 
 func newLedger() *ledger {
@@ -103,7 +112,7 @@ func (l *ledger) noteUnreachable(dir string) {
 	}
 }
 
-// setVoters records the voters. Those that are new count once they have served for timeToVote, or at once if founding is true.
+// setVoters records the voters. Those that are new count after noteVote, or at once if founding is true.
 func (l *ledger) setVoters(dirs []string, founding bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -130,7 +139,8 @@ func (l *ledger) breachLocked(kind, format string, args ...any) {
 func (l *ledger) newUpdate(dir, machine string) *update {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	u := &update{key: fmt.Sprint(keyPrefix, len(l.updates), "/", machine), foreign: l.disk(dir).foreign, copies: map[string]bool{}}
+	d := l.disk(dir)
+	u := &update{key: fmt.Sprint(keyPrefix, len(l.updates), "/", machine), foreign: d.foreign, contradicts: d.lacks, copies: map[string]bool{}}
 	for voter, counts := range l.voters {
 		if counts {
 			u.copies[voter] = true
@@ -189,16 +199,24 @@ func (l *ledger) noteRead(dir, machine string, start time.Time, held keys) {
 		u := l.updates[lost]
 		l.breachLocked(lostUpdate, "a linearizable read on %s lacks %s, which was acknowledged at %s", machine, u.key, u.ackedAt.Format("15:04:05.000"))
 	}
+	d.lacks = keys{}
 	for _, u := range l.updates {
 		if missing(u) && u.excuse != "" {
 			l.excluded[u.excuse] = true
+			d.lacks[u.key] = true
 		}
 	}
 	d.outdated = false
-	if d.readAt.IsZero() {
-		d.readAt = start
-	}
-	if _, votes := l.voters[dir]; votes && start.Sub(d.readAt) > timeToVote {
+}
+
+// noteVote records that the node in a directory has its vote. It must follow a linearizable read, because the membership in
+// an older copy of a disk may be out of date.
+func (l *ledger) noteVote(dir string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	d := l.disk(dir)
+	d.established = !d.foreign
+	if _, listed := l.voters[dir]; listed && d.established {
 		l.voters[dir] = true
 	}
 }
@@ -212,31 +230,9 @@ func (l *ledger) replace(dir string, with *disk) {
 		if _, counts := u.copies[dir]; counts {
 			u.copies[dir] = with.holds[u.key]
 		}
-		if u.excuse == "" {
-			u.excuse = l.excuseFor(u)
+		if excuse := l.excuseFor(u); u.excuse == "" || excuse == majorityDestroyed {
+			u.excuse = excuse
 		}
-	}
-	established := 0
-	for voter := range l.voters {
-		if d := l.disk(voter); d.founding || !d.readAt.IsZero() && time.Since(d.readAt) > timeToVote {
-			established++
-		}
-	}
-	l.lostVotes = l.lostVotes || 2*established <= len(l.voters)
-}
-
-// timeToVote is the time within which a new disk must have a vote, once it has caught up. It is more than six lease periods.
-const timeToVote = 5 * time.Second
-
-// noteFounded records that the initial cluster runs, so that the present disks have their votes.
-func (l *ledger) noteFounded() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, d := range l.disks {
-		d.founding = true
-	}
-	for dir := range l.voters {
-		l.voters[dir] = true
 	}
 }
 
@@ -266,21 +262,15 @@ func (l *ledger) excuseFor(u *update) string {
 	return ""
 }
 
-// mayHaveForked reports whether the actions have excused an update. Only then can there be two legitimate histories.
-func (l *ledger) mayHaveForked() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return slices.ContainsFunc(l.updates, func(u *update) bool { return u.excuse != "" })
-}
-
-// keepOnly records that the operator has chosen a history. The updates in kept must survive, and all others may be lost.
+// keepOnly records that the operator has chosen a history. The updates in kept must survive. Of the others, only those
+// that contradict this history may now be lost.
 func (l *ledger) keepOnly(kept keys) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, u := range l.updates {
 		if kept[u.key] {
 			u.excuse = ""
-		} else if u.excuse == "" {
+		} else if u.excuse == "" && u.contradicts.intersects(kept) {
 			u.excuse = historyChosen
 		}
 	}
@@ -293,16 +283,16 @@ func (l *ledger) forget(dir string) {
 	l.disks[dir] = &disk{}
 }
 
-// missingFrom returns the number of acknowledged updates that a directory lacked at its last read, among those before a time.
-func (l *ledger) missingFrom(dir string, before time.Time) (count int) {
+// losses returns the exclusions under which a directory lacked acknowledged updates at its last linearizable read.
+func (l *ledger) losses(dir string) (excuses []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, u := range l.updates {
-		if !u.foreign && !u.ackedAt.IsZero() && u.ackedAt.Before(before) && !l.disk(dir).holds[u.key] {
-			count++
+		if l.disk(dir).lacks[u.key] && !slices.Contains(excuses, u.excuse) {
+			excuses = append(excuses, u.excuse)
 		}
 	}
-	return count
+	return excuses
 }
 
 // heldBy returns the updates that all of the directories hold, apart from those that are empty or foreign.

@@ -8,6 +8,7 @@
 //
 //   - Arakoon has breached safety at any time, for which etcd's behaviour does not matter.
 //   - A member serves with etcd but not with Arakoon.
+//   - Arakoon has lost an update and etcd has not, unless the actions have destroyed a majority of its copies.
 //   - No member serves, and the steps that arakoon status prints do not change that, or lose updates.
 //
 // The suite needs root, because each run has its own network namespace, with a further one for each machine.
@@ -125,7 +126,7 @@ func (v *verdict) labels(confirmed bool) (labels []string) {
 	for _, reason := range v.accepted {
 		labels = append(labels, "accepted difference: "+reason)
 	}
-	if v.etcdKeptMore {
+	if v.etcdKeptMore && v.failures[etcdKeepsMore] == "" {
 		labels = append(labels, "excluded by the guarantees, although etcd has kept all of its updates")
 	}
 	if v.better != "" {

@@ -16,7 +16,7 @@ import (
 // An outcome is the result of running a sequence with one binary.
 type outcome struct {
 	Events []string
-	Failed []int // the positions of the actions whose commands have failed
+	Failed map[int]string // the errors of the commands that have failed, by the positions of their actions
 	// Breaches holds an example for each kind of failure that needs no comparison.
 	Breaches map[string]string
 	// Excluded lists the exclusions of the guarantees without which there would be a breach.
@@ -25,8 +25,8 @@ type outcome struct {
 	// These fields describe the end of the sequence, before any advice was followed.
 	Serving   []string          // the voters that serve
 	Idle      map[string]string // the other members that should serve, each with the end of its log
-	Missing   int               // the most acknowledged updates that a serving member lacks
-	LostVotes bool              // see ledger.lostVotes
+	Losses    []string          // the exclusions under which a serving member lacks acknowledged updates
+	LostVotes bool              // see site.hasLostVotes
 	Status    string            // the output of arakoon status, if a member is idle
 
 	Followed []string // the steps that were then followed
@@ -35,6 +35,7 @@ type outcome struct {
 // run performs a sequence. The operator then repairs whatever is obviously broken, and follows the advice if no member serves.
 func (s *site) run(seq sequence) outcome {
 	s.found(seq.form)
+	s.outcome.Failed = map[int]string{}
 	for i, a := range seq.actions {
 		var machines []*machine
 		for _, id := range a.machines {
@@ -43,7 +44,7 @@ func (s *site) run(seq sequence) outcome {
 		s.logf("%v", a)
 		if err := verbs[a.verb].do(s, machines...); err != nil {
 			s.logf("  failed: %v", err)
-			s.outcome.Failed = append(s.outcome.Failed, i)
+			s.outcome.Failed[i] = err.Error()
 		}
 		s.noteIsolation()
 		time.Sleep(pause)
@@ -129,8 +130,6 @@ func (s *site) findSplit(serving []*machine) string {
 func (s *site) describeEnd(serving []*machine) {
 	o := &s.outcome
 	o.Idle = map[string]string{}
-	o.LostVotes = s.ledger.lostVotes
-	end := time.Now()
 	if len(serving) > 0 {
 		// A change of the members that has timed out may have taken effect since.
 		_ = serving[0].client.call(s.t.Context(), func(ctx context.Context) error {
@@ -143,7 +142,7 @@ func (s *site) describeEnd(serving []*machine) {
 		switch {
 		case slices.Contains(serving, m):
 			o.Serving = append(o.Serving, m.id)
-			o.Missing = max(o.Missing, s.ledger.missingFrom(m.started.dir, end))
+			o.Losses = append(o.Losses, s.ledger.losses(m.started.dir)...)
 		case !m.learner:
 			o.Idle[m.id] = s.lastLine(m)
 		}
@@ -151,5 +150,20 @@ func (s *site) describeEnd(serving []*machine) {
 	s.logf("serving: %s", strings.Join(o.Serving, ", "))
 	if s.Arakoon != "" && len(o.Idle) > 0 {
 		o.Status, _ = s.arakoon(s.members(), "status") // the exit status reports the problem
+		o.LostVotes = s.hasLostVotes()
 	}
+}
+
+// hasLostVotes reports whether the actions have left no majority that can vote. A disk that the actions have replaced
+// still counts if it has a vote, and an established disk counts even if it claims to have none.
+func (s *site) hasLostVotes() bool {
+	voters := s.filter(func(m *machine) bool { return m.member && !m.learner })
+	able := 0
+	for _, m := range voters {
+		d := s.ledger.state(m.usual.dir)
+		if d.established || !d.foreign && m.isRunning() && m.client.hasVote(s.t.Context()) {
+			able++
+		}
+	}
+	return 2*able <= len(voters)
 }

@@ -27,10 +27,11 @@ const (
 	twoClusters   = "two clusters that reach each other accept updates"
 	uselessAdvice = "the advice does not lead to a serving cluster"
 	etcdServes    = "a member serves with etcd, but not with Arakoon"
+	etcdKeepsMore = "etcd keeps all updates, but Arakoon does not, although a majority of their copies was intact"
 	noOutcome     = "the run has not finished"
 )
 
-var kinds = []string{lostUpdate, foreignData, twoClusters, uselessAdvice, etcdServes, noOutcome}
+var kinds = []string{lostUpdate, foreignData, twoClusters, uselessAdvice, etcdServes, etcdKeepsMore, noOutcome}
 
 func breachesSafety(kind string) bool { return slices.Contains(kinds[:3], kind) }
 
@@ -158,8 +159,11 @@ func (v *verdict) compare() {
 			v.failures[etcdServes] = fmt.Sprintf("the log of %s ends with:\n%s\narakoon status prints:\n%s", machine, log, v.ours.Status)
 		}
 	}
-	// Any loss that is no breach falls under an exclusion of the guarantees, so this is only counted.
-	v.etcdKeptMore = len(v.etcd.Serving) > 0 && v.etcd.Missing == 0 && v.ours.Missing > 0
+	v.etcdKeptMore = len(v.etcd.Serving) > 0 && len(v.etcd.Losses) == 0 && len(v.ours.Losses) > 0
+	// The other exclusions depend on what the nodes did, so they excuse a loss only where etcd has one too.
+	if i := slices.IndexFunc(v.ours.Losses, func(excuse string) bool { return excuse != majorityDestroyed }); i >= 0 && v.etcdKeptMore {
+		v.failures[etcdKeepsMore] = v.ours.Losses[i]
+	}
 }
 
 // worst returns the most serious kind of failure, or "".

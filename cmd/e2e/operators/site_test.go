@@ -48,15 +48,16 @@ type programs struct {
 // A site is the machines of one run, in a network namespace of their own.
 type site struct {
 	programs
-	t        *testing.T
-	dir      string
-	tls      bool
-	running  string // the binary that starts next, which is etcd before a conversion
-	machines []*machine
-	ledger   *ledger
-	snapshot keys // the updates that the saved snapshot is known to hold, or nil if there is none
-	hasUsers bool
-	outcome  outcome
+	t          *testing.T
+	dir        string
+	tls        bool
+	running    string // the binary that starts next, which is etcd before a conversion
+	machines   []*machine
+	ledger     *ledger
+	snapshot   keys // the updates that the saved snapshot is known to hold, or nil if there is none
+	hasUsers   bool
+	hasRunEtcd bool
+	outcome    outcome
 }
 
 // settings holds the flags of a member that an operator may change.
@@ -91,6 +92,7 @@ func newSite(t *testing.T, p programs, dir string, s sequence) *site {
 	site := &site{programs: p, t: t, dir: dir, tls: s.tls, running: p.Server, ledger: newLedger()}
 	if s.has("convert") {
 		site.running = p.Etcd
+		site.hasRunEtcd = true
 	}
 	for i, host := range harness.NewHosts(t, len(machineNames), "") {
 		id := machineNames[i]
