@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"io"
 )
@@ -37,12 +38,12 @@ func (c canaryResult) String() string {
 		counted(c.Seeds, "seed"), c.Bug)
 }
 
-// failsWithoutBug reports whether a run also fails without the injected bug. Such a failure does not show that the
-// canary was found.
-func (c *runner) failsWithoutBug(task seedTask) (bool, error) {
-	clean := &runner{h: c.h, ctx: c.ctx}
-	defer clean.stopWorker()
-	a, err := clean.run(task)
+// failsWith reports whether a run fails if only the given bugs are injected. A run that fails without any does not show
+// that a bug was found.
+func (h *fuzzer) failsWith(ctx context.Context, task seedTask, inject string) (bool, error) {
+	c := &runner{h: h, ctx: ctx, inject: inject}
+	defer c.stopWorker()
+	a, err := c.run(task)
 	return err == nil && a.Failure != nil, err
 }
 

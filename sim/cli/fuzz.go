@@ -25,6 +25,7 @@ type fuzzer struct {
 	inject     string
 	jobs       int
 	duration   time.Duration // time limit, or 0 for none
+	cpuLimit   time.Duration // limit on the CPU time of all runs, or 0 for none
 	keepGoing  bool
 	rerunEvery uint64 // one in this many seeds is run twice
 	limit      time.Duration
@@ -163,7 +164,7 @@ func (h *fuzzer) prepare(cmd *cobra.Command, profileName string, seeds uint64) (
 		}
 	}
 	h.log = func(line string) { fmt.Fprintln(cmd.ErrOrStderr(), line) }
-	if h.duration == 0 && seeds == 0 {
+	if h.duration == 0 && h.cpuLimit == 0 && seeds == 0 {
 		h.duration = h.profile.duration
 	}
 	if h.rerunEvery == 0 {
@@ -285,7 +286,8 @@ func (h *fuzzer) job(ctx context.Context) {
 func (h *fuzzer) take(ctx context.Context) (seed uint64, twice, ok bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.closed || ctx.Err() != nil || h.duration > 0 && time.Since(h.start) >= h.duration {
+	timeIsUp := h.duration > 0 && time.Since(h.start) >= h.duration || h.cpuLimit > 0 && h.cost.busy >= h.cpuLimit
+	if h.closed || ctx.Err() != nil || timeIsUp {
 		return 0, false, false
 	}
 	if len(h.pending) == 0 {
@@ -349,5 +351,6 @@ func (h *fuzzer) failing(id runID, options string, a *seedResult) (*failedSeed, 
 	}
 	r := cluster.Result{Seed: a.Seed, Options: opts, Failure: a.Failure, Hash: a.Hash, Stats: a.Stats, Faults: a.Faults,
 		Marks: a.Marks, Virtual: a.Virtual, Decisions: make([]choice.Decision, a.Decisions)}
-	return &failedSeed{Result: r, run: id.String(), name: id.args(opts, h.inject), pattern: messagePattern(a.Failure.Text)}, err
+	return &failedSeed{Result: r, run: id.String(), name: id.args(opts, h.inject), pattern: messagePattern(a.Failure.Text),
+		after: h.cost.busy}, err
 }

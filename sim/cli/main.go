@@ -143,7 +143,7 @@ func newRoot(out, errs io.Writer, profile *cpuProfile, began *bool) *cobra.Comma
 		file, _ := cmd.Flags().GetString("cpuprofile")
 		return profile.start(file)
 	}
-	root.AddCommand(runCommand(), fuzzCommand(), replayCommand(), powerCommand(), scenariosCommand(), mutantsCommand(), treeCommand(),
+	root.AddCommand(runCommand(), fuzzCommand(), replayCommand(), powerCommand(), scenariosCommand(), mutantsCommand(), yieldCommand(), treeCommand(),
 		shrinkCommand(), showCommand(), traceCommand(), coverageCommand(), checksCommand(), workerCommand(),
 		exploreCommand(), mergeCommand(), phrasesCommand(), huntCommand(), siteCommand())
 	root.SetGlobalNormalizationFunc(resolveFlagAlias)

@@ -28,6 +28,7 @@ type bug struct {
 	Run    string
 	Checks string // comma-separated checks that must fail, or "" for any check
 	Leaves string // description of the behaviour that the bug removes
+	Rare   bool   // the yield command searches for it
 }
 
 // command returns the arakoon-sim arguments for the run that should detect the bug.

@@ -27,7 +27,7 @@ func (c *runner) runSeed(seed uint64, twice bool) error {
 		return fmt.Errorf("seed %d: %s", seed, a.Invalid)
 	}
 	if c.h.canary && a.Failure != nil {
-		unrelated, err := c.failsWithoutBug(task)
+		unrelated, err := c.h.failsWith(c.ctx, task, "")
 		if err != nil {
 			return err
 		}

@@ -43,6 +43,7 @@ type failedSeed struct {
 	pattern      string        // see failureGroup
 	saved        *savedFailure // the failure of the history that was replayed, or nil for a fresh seed
 	fromSchedule bool          // the run is the schedule of saved, and not its seed
+	after        time.Duration // CPU time of the sweep until this failure
 	artifacts
 }
 

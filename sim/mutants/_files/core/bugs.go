@@ -372,6 +372,19 @@ var (
 	BugReadersGoBack         = bug("readers-go-back", "schedule", "linearizable", "local reads return an older state after a snapshot replaces a diverged store")
 )
 
+// These are the bugs that fresh seeds found for release 0.4.0, each after thousands of seeds. "arakoon-sim-mutants yield" measures
+// how many of them a sweep finds again, so no preset or fault may be added for one of them. An eighth bug was an outdated copy of
+// a flag, which is no longer stored.
+var (
+	BugWaiverWhileBehind    = rareBug("waiver-while-behind", "test TestWaive_ExceedsTheByteLimitOnlyOnANodeThatHasCaughtUp", "", "a voter that is behind accepts more than the byte limit together with a waiver")
+	BugLogAfterGapReleased  = rareBug("log-after-gap-released", "test TestArchiver_TheLogAfterAGapIsKeptUntilTheNewTimelineExists kvstore/archive", "", "a master releases the log after a gap in the archive before the new history exists")
+	BugObsoleteFinishesJobs = rareBug("obsolete-finishes-jobs", "test TestRecovery_JobsThatFinishOnAnObsoleteNodeNeitherAcceptNorCommitEntries", "", "an obsolete node accepts or commits entries when an earlier job finishes")
+	BugLostLastUnreported   = rareBug("lost-last-unreported", "test TestLossOfTheLastChosenEntryIsReportedAsDamage core/tlog", "", "a chosen entry that was lost at the end of the log is not reported as damage")
+	BugFreezeSkipsPeriod    = rareBug("freeze-skips-period", "test TestReplica_APeriodicCheckpointWaitsOnlyUntilTheRunningApplyEnds core/replica", "", "a periodic checkpoint that finds the applier busy waits for a whole further period")
+	BugOneEntryPerPoll      = rareBug("one-entry-per-poll", "test TestFetch_AsksACorruptLogForAllThatItHas", "", "a node fetches only one entry per poll from a peer whose log has a gap")
+	BugCommitAheadOfCopies  = rareBug("commit-ahead-of-copies", "test TestCommitIndexOfCopiedEntriesFallsBackIfTheyAreLost core/tlog", "", "a replaced log records its commit index before the entries below it have been copied")
+)
+
 // restartedGrantors is a run in which voters restart while their master is cut off. With random options, the
 // other voters too rarely elect a new master before its lease ends.
 const restartedGrantors = "run --go-on 180000000000005 --options faults=forget+isolate-master+master-link,nodes=3"

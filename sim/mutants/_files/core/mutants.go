@@ -18,6 +18,7 @@ type BugInfo struct {
 	// If it is empty, any failure counts.
 	Checks string
 	Leaves string // description of the faulty behaviour
+	Rare   bool   // the bug is a real one that measures the yield of a sweep
 }
 
 var (
@@ -27,9 +28,16 @@ var (
 
 // bug registers an injected bug and returns its identifier.
 func bug(name, run, checks, leaves string) Bug {
-	bugs = append(bugs, BugInfo{name, run, checks, leaves})
+	bugs = append(bugs, BugInfo{Name: name, Run: run, Checks: checks, Leaves: leaves})
 	injected = append(injected, false)
 	return Bug(len(bugs) - 1)
+}
+
+// rareBug is like bug, and sets BugInfo.Rare.
+func rareBug(name, run, checks, leaves string) Bug {
+	b := bug(name, run, checks, leaves)
+	bugs[b].Rare = true
+	return b
 }
 
 // Inject enables the named bug. It returns an error if there is no such bug. It must not be called
