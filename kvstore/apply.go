@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/rare"
 	"github.com/openvstorage/arakoon-go/kvstore/changefeed"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
@@ -50,7 +51,7 @@ func (s *Store) Apply(t core.Transition, wanted bool) ([]any, error) {
 	s.countWrites(v, len(t.Updates))
 	if s.isFreezePoint(v) {
 		s.onFreezePoint()
-	} else if i%chainDigestEvery == 0 {
+	} else if i%core.Instance(rare.Limit(s.opts.Rare, rare.ChainDigests, chainDigestEvery)) == 0 {
 		s.recordChainDigest()
 	}
 	s.freezeIfMemtableFull()
@@ -262,7 +263,7 @@ const spaceCheckEvery = 1024
 func (s *Store) freezeIfSpaceLow() {
 	b := s.base.p.Load()
 	c := &s.counters
-	if b.root == nil || c.memtableEntries < c.entriesAtSpaceCheck+spaceCheckEvery {
+	if b.root == nil || c.memtableEntries < c.entriesAtSpaceCheck+uint64(rare.Limit(s.opts.Rare, rare.SpaceChecks, spaceCheckEvery)) {
 		return
 	}
 	c.entriesAtSpaceCheck = c.memtableEntries
@@ -298,7 +299,8 @@ func (s *Store) setLogState(log core.LogState) {
 // View implements core.Applier. The concrete type of the result is *View.
 func (s *Store) View() core.View {
 	assert(s.txn.mutable.base == nil, "a view is created only between two instances")
-	v := &View{memtable: s.txn.mutable.publish(), base: s.base.acquire(), applied: s.applied, chain: s.chain.value, policy: s.Policy(), fingerprints: &s.fingerprints, failedReads: &s.failedReads}
+	v := &View{memtable: s.txn.mutable.publish(), base: s.base.acquire(), applied: s.applied, chain: s.chain.value, policy: s.Policy(), fingerprints: &s.fingerprints, failedReads: &s.failedReads,
+		rare: s.opts.Rare}
 	if s.mvcc != nil {
 		v.mvcc = s.mvcc.mutable.publish()
 	}

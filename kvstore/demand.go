@@ -5,6 +5,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/admission"
+	"github.com/openvstorage/arakoon-go/core/rare"
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
@@ -112,7 +113,7 @@ func (s *Store) noteWork(index int, work int64, updateBytes int) {
 // freezeIfReplayIsLong starts a local checkpoint after updates that wrote little but did much work.
 // A restart would otherwise repeat all of that work before the node serves a request.
 func (s *Store) freezeIfReplayIsLong() {
-	if s.counters.work < checkpointWork {
+	if s.counters.work < rare.Limit[int64](s.opts.Rare, rare.ReplayWork, checkpointWork) {
 		return
 	}
 	if b := s.base.p.Load(); b.root != nil && b.immutable == nil {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync/atomic"
 
+	"github.com/openvstorage/arakoon-go/core/rare"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
@@ -36,6 +37,7 @@ type mapReader struct {
 	admitLoad   func(bytes int64) bool // see View.AdmittedMVCC, or nil
 	err         error
 	work        *workCounter // nil when reading from a view
+	rare        rare.Hook
 }
 
 // succeeded records err if it is the first read error, and reports whether all reads so far have
@@ -128,6 +130,9 @@ func (r *mapReader) walk(from, to string, visit func(key string, v tree.Value) b
 		return r.succeeded(c.linkErr) && visit(key, v)
 	}))
 }
+
+// Rare returns the hook of the store, which package mvcc requests from its Reader.
+func (r *mapReader) Rare() rare.Hook { return r.rare }
 
 // Err implements mvcc.Reader.
 func (r *mapReader) Err() error { return r.err }
@@ -291,7 +296,8 @@ type mvccSpace struct {
 }
 
 func newMVCCSpace(store *Store) *mvccSpace {
-	s := &mvccSpace{mutable: newMutableMemtable(nil, &store.opts, &store.totalWork), store: store}
+	s := &mvccSpace{mutable: newMutableMemtable(nil, &store.opts, &store.totalWork), store: store,
+		mapReader: mapReader{rare: store.opts.Rare}}
 	s.work = &store.totalWork
 	s.executor.LeaseSeed = store.leaseSeed
 	s.memtable = &s.mutable.memtable

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"sync/atomic"
 
+	"github.com/openvstorage/arakoon-go/core/rare"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
@@ -40,7 +41,7 @@ func (s *Store) result(o *outcome) any {
 		return okResult
 	case !o.some:
 		return o.Result
-	case o.value.Len() <= maxCopiedValue:
+	case o.value.Len() <= rare.Limit(s.opts.Rare, rare.CopiedValue, maxCopiedValue):
 		o.Option = command.Some(bytes.Clone(s.txn.mutable.read(&o.value)))
 		return o.Result
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/rare"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
@@ -41,7 +42,7 @@ func (s *Store) ReadAhead(entries []core.Entry) (covered int) {
 		return len(entries)
 	}
 	l := lookups{native: lookupSet{}, mvcc: lookupSet{}}
-	for ; covered < len(entries) && len(l.native)+len(l.mvcc) < readAheadKeys; covered++ {
+	for ; covered < len(entries) && len(l.native)+len(l.mvcc) < rare.Limit(s.opts.Rare, rare.ReadAhead, readAheadKeys); covered++ {
 		l.addBatch(entries[covered].Value)
 	}
 	native.preload(b, l.native, false)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
+	"github.com/openvstorage/arakoon-go/core/rare"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
@@ -147,7 +148,8 @@ func (t target) swap() error {
 // ownCopy is a core.Replacement that imports the store's own newest checkpoint.
 type ownCopy struct {
 	*snapshotImport
-	source core.Export // nil once it is closed
+	source     core.Export // nil once it is closed
+	chunkBytes int
 }
 
 // Copy implements core.Repairer.
@@ -161,7 +163,8 @@ func (s *Store) Copy() (core.Replacement, error) {
 		source.Close()
 		return nil, err
 	}
-	c := &ownCopy{snapshotImport: in.(*snapshotImport), source: source}
+	c := &ownCopy{snapshotImport: in.(*snapshotImport), source: source,
+		chunkBytes: rare.Limit(s.opts.Rare, rare.RepairChunk, copyChunk)}
 	c.local = !s.Installed()
 	c.unverified = s.UnverifiedCopy()
 	return c, nil
@@ -170,7 +173,7 @@ func (s *Store) Copy() (core.Replacement, error) {
 // Extend implements core.Replacement.
 func (c *ownCopy) Extend([]core.Entry) (complete bool, err error) {
 	after, begin := c.After()
-	chunk, _, done, err := c.source.Read(after, begin, copyChunk)
+	chunk, _, done, err := c.source.Read(after, begin, c.chunkBytes)
 	if err != nil {
 		return false, damageError{err}
 	}

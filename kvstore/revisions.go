@@ -44,7 +44,7 @@ func (v *View) AdmittedMVCC(admit func(bytes int64) bool) mvcc.Reader {
 	if v.mvcc == nil {
 		return nil
 	}
-	return &mapReader{memtable: v.mvcc, base: v.base.second(), failedReads: v.failedReads, admitLoad: admit}
+	return &mapReader{memtable: v.mvcc, base: v.base.second(), failedReads: v.failedReads, admitLoad: admit, rare: v.rare}
 }
 
 // FirstMVCCKey returns the smallest key of the etcd key space that has the given prefix and is not
@@ -261,7 +261,7 @@ func (s *Store) loadMVCC(b *base) error {
 	if s.readOnly {
 		return nil // the leases may be unreadable, and only a running node expires them
 	}
-	r := &mapReader{memtable: &memtable{}, base: b.second(), failedReads: &s.failedReads}
+	r := &mapReader{memtable: &memtable{}, base: b.second(), failedReads: &s.failedReads, rare: s.opts.Rare}
 	err := s.lessor.Load(r)
 	if errors.Is(err, mvcc.ErrInconsistent) {
 		return &core.BugError{Instance: s.applied, Err: err}

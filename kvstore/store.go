@@ -9,6 +9,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
+	"github.com/openvstorage/arakoon-go/core/rare"
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/changefeed"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
@@ -82,6 +83,8 @@ type Options struct {
 	// Limits restricts the size of updates. The zero value selects command.DefaultLimits.
 	Limits    command.Limits
 	Functions command.Functions
+	// Rare is off except in simulations.
+	Rare rare.Hook
 }
 
 func (o *Options) setDefaults() {
@@ -96,7 +99,8 @@ func (o *Options) setDefaults() {
 
 // tree returns the options for opening the store file.
 func (o *Options) tree() tree.Options {
-	return tree.Options{Cache: o.Cache, VacuumPages: o.VacuumPages, SlicePages: o.SlicePages, WithoutFreeList: o.OpenDamaged}
+	return tree.Options{Cache: o.Cache, VacuumPages: o.VacuumPages, SlicePages: o.SlicePages, WithoutFreeList: o.OpenDamaged,
+		Rare: o.Rare}
 }
 
 // Store is the replicated state machine of one node. It is used by the node's event loop and by the
@@ -186,7 +190,7 @@ func New(opts Options) *Store {
 
 func newStore(opts Options) *Store {
 	s := &Store{opts: opts, chain: newChainHasher(), changes: changefeed.NewRecorder(opts.ChangeFeedBytes)}
-	s.lessor = lessor.New(opts.Revisions, func() uint64 { return s.fingerprints.of(s.Policy()) })
+	s.lessor = lessor.New(opts.Revisions, opts.Rare, func() uint64 { return s.fingerprints.of(s.Policy()) })
 	s.lessor.AddInitialAdmin(opts.InitialAdmin)
 	if opts.EnableRevisions {
 		s.lessor.EnableAs(func() string { return s.Policy().Admin() })

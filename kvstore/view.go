@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/rare"
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
@@ -27,6 +28,7 @@ type View struct {
 	fingerprints *fingerprintCache
 	refs         atomic.Int64
 	failedReads  *atomic.Uint64 // counter of failed reads, shared with the Store
+	rare         rare.Hook
 }
 
 // Retain implements core.View.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/rare"
 	"github.com/openvstorage/arakoon-go/core/tlog"
 )
 
@@ -76,7 +77,7 @@ func (f *feeder) push(feed core.Feed) {
 
 // start serves requests even after a failure, because the next master may need the entries.
 func (f *feeder) start(now core.Time) {
-	if over := len(f.queue) - maxQueuedFeeds; over > 0 { // peers retry dropped requests
+	if over := len(f.queue) - f.r.limit(rare.QueuedFeeds, maxQueuedFeeds); over > 0 { // peers retry dropped requests
 		f.queue = append(f.queue[:0], f.queue[over:]...)
 	}
 	k := 0

@@ -8,6 +8,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/admission"
+	"github.com/openvstorage/arakoon-go/core/rare"
 )
 
 // This file implements the origin's side of forwarding. The origin is the process to which the
@@ -43,6 +44,9 @@ const maxForwardedBytes = 16 << 20
 // maxForwardMessageBytes is the approximate size limit of one Forward message.
 const maxForwardMessageBytes = 1 << 20
 
+// maxForwarded returns the number of sequence numbers that an origin may have in flight.
+func (r *Replica) maxForwarded() int { return r.limit(rare.ForwardedUpdates, core.MaxForwarded) }
+
 // forwarder holds the updates that this node has received through Forward.
 type forwarder struct {
 	activityBase
@@ -77,7 +81,7 @@ type forwarder struct {
 }
 
 func (f *forwarder) init(core.Time) {
-	f.waiting.Window = maxForwardedBytes
+	f.waiting.Window = int64(f.r.limit(rare.ForwardedBytes, maxForwardedBytes))
 	f.waiting.Forwards = true
 	f.polled = core.NoSeat
 }
@@ -304,7 +308,7 @@ func (f *forwarder) knowsBallot() bool {
 // A follower holds its updates while it is far behind. It would not learn their results for a long
 // time, and would never learn them if it caught up from a snapshot.
 func (f *forwarder) maySend(now core.Time) bool {
-	if len(f.sent) >= core.MaxForwarded || !f.knowsBallot() || !f.waiting.Ready() {
+	if len(f.sent) >= f.r.maxForwarded() || !f.knowsBallot() || !f.waiting.Ready() {
 		return false
 	}
 	return f.r.Leads() || f.r.installer.phase == installIdle && now < f.r.freshness.freshUntil()
@@ -315,7 +319,7 @@ func (f *forwarder) sendWaiting(now core.Time) {
 	f.advancedAt = now
 	first := len(f.sent)
 	assert(first == 0 || !f.ballot.Less(f.sent[0].ballot), "the ballots of the sent updates never decrease")
-	for len(f.sent) < core.MaxForwarded {
+	for len(f.sent) < f.r.maxForwarded() {
 		u, ticket, ok := f.waiting.Next()
 		if !ok {
 			break
@@ -335,7 +339,7 @@ func (f *forwarder) sendWaiting(now core.Time) {
 func (f *forwarder) transmit(now core.Time, first uint64, updates []*Forwarded) {
 	for len(updates) > 0 {
 		m := &core.Forward{B: updates[0].ballot, Origin: f.r.cfg.Core.ProcessID, Floor: f.floor, First: first}
-		for bytes := 0; len(updates) > 0 && bytes < maxForwardMessageBytes; updates = updates[1:] {
+		for bytes := 0; len(updates) > 0 && bytes < f.r.limit(rare.ForwardedBytes, maxForwardMessageBytes); updates = updates[1:] {
 			u := updates[0]
 			assert(f.find(first+uint64(len(m.Updates))) == u && u.ballot == m.B,
 				"an update is transmitted with its own sequence number and ballot")
@@ -569,7 +573,7 @@ func (f *forwarder) check() {
 	}
 	assert(f.count > 0 || f.bytes == 0 && f.waiting.Idle(), "a forwarder without updates uses none of its limits")
 	assert(len(f.sent) == 0 || f.sent[0] != nil, "the floor is the sequence number of an unfinished update")
-	if len(f.sent) > core.MaxForwarded {
+	if len(f.sent) > f.r.maxForwarded() {
 		assertf("%d sequence numbers are in flight", len(f.sent))
 	}
 }

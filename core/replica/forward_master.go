@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/rare"
 )
 
 // This file implements the master's side of forwarded updates. See forward.go for the protocol.
@@ -91,6 +92,7 @@ type session struct {
 	ballot   core.Ballot
 	floor    uint64 // the origin has finished all lower sequence numbers
 	proposed uint64 // highest sequence number that has been proposed
+	capacity uint64 // maximum length of statuses
 	statuses []byte // statuses[k] is the forwardStatus of sequence number floor+k
 }
 
@@ -173,9 +175,9 @@ func (t *sessions) returnWaiting(now core.Time, s *session) {
 		if req.session != s {
 			return false
 		}
-		blocksOrigin := s.proposed > req.sequence+core.MaxForwarded/2
+		blocksOrigin := s.proposed > req.sequence+uint64(t.r.maxForwarded()/2)
 		wouldTimeOut := req.Demand.Remaining > t.r.requestTimeout() && now.Sub(req.receivedAt) >= t.r.requestTimeout()/2
-		if !blocksOrigin && !wouldTimeOut {
+		if !blocksOrigin && !wouldTimeOut && !t.r.cfg.Rare.Takes(rare.ForwardReturn) {
 			return false
 		}
 		t.setStatus(&req, errReturned)
@@ -204,8 +206,8 @@ func (t *sessions) enqueue(req Request) error {
 // many sessions.
 func (t *sessions) find(from origin) *session {
 	s := t.byOrigin[from.process]
-	if s == nil && len(t.byOrigin) < maxSessions {
-		s = &session{origin: from, ballot: t.ballot}
+	if s == nil && len(t.byOrigin) < maxSessions && !t.r.cfg.Rare.Takes(rare.SessionsFull) {
+		s = &session{origin: from, ballot: t.ballot, capacity: uint64(t.r.maxForwarded())}
 		t.byOrigin[from.process] = s
 	}
 	return s
@@ -221,7 +223,7 @@ func (s *session) raiseFloor(floor uint64) {
 // extendTo ensures that the session has a status for the given sequence number. It returns false if
 // that number is finished or too far ahead.
 func (s *session) extendTo(sequence uint64) bool {
-	if sequence < s.floor || sequence-s.floor >= core.MaxForwarded {
+	if sequence < s.floor || sequence-s.floor >= s.capacity {
 		return false
 	}
 	for uint64(len(s.statuses)) <= sequence-s.floor {

@@ -1,6 +1,9 @@
 package replica
 
-import "github.com/openvstorage/arakoon-go/core"
+import (
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/rare"
+)
 
 // These constants estimate the cost of catching up, measured in bytes of log replay.
 const (
@@ -70,7 +73,8 @@ func (f *feeder) snapshotIsFaster(feed core.Feed, next []core.Entry) bool {
 		return false
 	}
 	skipped := f.replayCost(next, newest)
-	return skipped >= f.r.cfg.MinSkippedBytes && skipped*snapshotSpeedup > f.r.sm.CheckpointBytes() &&
+	return skipped >= rare.Limit[int64](f.r.cfg.Rare, rare.SkippedBytes, minSkippedBytes) &&
+		skipped*snapshotSpeedup > f.r.sm.CheckpointBytes() &&
 		f.r.divergence.verdict == core.VerdictNone
 }
 

@@ -8,15 +8,22 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
+	"github.com/openvstorage/arakoon-go/core/rare"
 	"github.com/openvstorage/arakoon-go/core/tlog"
 )
+
+// withLimit returns a hook that changes one limit.
+func withLimit(site rare.Site, value int64) rare.Hook {
+	return rare.New(func(s rare.Site) int64 { return map[rare.Site]int64{site: value}[s] })
+}
 
 // wholeLog configures nodes that keep their log, and offer a snapshot in place of about 40 small
 // entries.
 func wholeLog(b *bench) {
 	b.freeze = 10
 	b.configure = func(_ int, c *Config) {
-		c.TLogMaxEntries, c.BatchBytes, c.Retention, c.MinSkippedBytes = 20, 300, tlog.DefaultRetention, 40*entryCost
+		c.TLogMaxEntries, c.BatchBytes, c.Retention = 20, 300, tlog.DefaultRetention
+		c.Rare = withLimit(rare.SkippedBytes, 40*entryCost)
 	}
 }
 

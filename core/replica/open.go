@@ -9,6 +9,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
+	"github.com/openvstorage/arakoon-go/core/rare"
 	"github.com/openvstorage/arakoon-go/core/tlog"
 )
 
@@ -39,15 +40,8 @@ type Config struct {
 	// FeedHold is how long log entries are kept for a lagging peer after it was last sent any. The
 	// default is one minute. FeedHold is ignored while disk space is low.
 	FeedHold time.Duration
-	// HoldBytes is the amount by which the log may exceed Retention.Bytes for the archive or for a
-	// peer that makes no progress. The default is 2 GiB. For a peer that makes progress, the log
-	// grows further while the disk has space.
-	HoldBytes int64
 	// ChunkBytes is the approximate size of a snapshot chunk. The default is 1 MiB.
 	ChunkBytes int
-	// MinSkippedBytes is the minimum amount of log replay that a snapshot must save before it is
-	// offered to a peer that could also catch up from the log. The default is 32 MiB.
-	MinSkippedBytes int64
 	// CheckpointPeriod is how long a change may wait before the master tries to trigger a
 	// checkpoint. The default is DefaultCheckpointPeriod.
 	CheckpointPeriod time.Duration
@@ -67,6 +61,8 @@ type Config struct {
 	// Trace, if not nil, is called for each action of the TLA+ specification that the Node
 	// performs, and for each step of a read that uses a read index.
 	Trace func(core.Event)
+	// Rare is off except in simulations.
+	Rare rare.Hook
 }
 
 // These are the default values of the Config fields.
@@ -104,22 +100,20 @@ const (
 	UpdateWindow = 4 << 20
 )
 
-func (l *Limits) setDefaults() {
+func (l *Limits) setDefaults(hook rare.Hook) {
 	l.Updates = cmp.Or(l.Updates, MaxQueuedUpdates)
 	l.Bytes = cmp.Or(l.Bytes, MaxQueuedBytes)
 	l.Reads = cmp.Or(l.Reads, MaxWaitingReads)
-	l.Window = cmp.Or(l.Window, UpdateWindow)
-	l.Log = cmp.Or(l.Log, MaxUnwrittenBytes)
+	l.Window = rare.Limit(hook, rare.UpdateWindow, cmp.Or(l.Window, UpdateWindow))
+	l.Log = rare.Limit(hook, rare.UnwrittenBytes, cmp.Or(l.Log, MaxUnwrittenBytes))
 }
 
 func (c *Config) setDefaults() {
 	c.TLogMaxSize = cmp.Or(c.TLogMaxSize, DefaultTLogMaxSize)
 	c.FeedHold = cmp.Or(c.FeedHold, feedHold)
-	c.HoldBytes = cmp.Or(c.HoldBytes, holdBytes)
 	c.ChunkBytes = cmp.Or(c.ChunkBytes, chunkBytes)
-	c.MinSkippedBytes = cmp.Or(c.MinSkippedBytes, minSkippedBytes)
 	c.CheckpointPeriod = cmp.Or(c.CheckpointPeriod, DefaultCheckpointPeriod)
-	c.Limits.setDefaults()
+	c.Limits.setDefaults(c.Rare)
 }
 
 func (c *Config) nodeName() string {
@@ -145,7 +139,7 @@ func Open(cfg Config, d disk.Disk, sm StateMachine, now core.Time) (*Replica, er
 	o := tlog.Options{Dir: cfg.Dir, ClusterID: cfg.Core.ClusterID,
 		Node: cfg.nodeName(), TLogMaxSize: cfg.TLogMaxSize, TLogMaxEntries: cfg.TLogMaxEntries,
 		Preallocate: cfg.Preallocate, CacheBytes: cfg.LogCacheBytes, BatchBytes: cfg.BatchBytes, Rand: cfg.Rand,
-		Compress: cfg.Compress, Reserve: cfg.Reserve}
+		Compress: cfg.Compress, Reserve: cfg.Reserve, Rare: cfg.Rare}
 	o.SetStateMachine(sm)
 	o.Keep = func(cluster core.Incarnation) error { return cfg.keepStore(sm, cluster) }
 	log, opened, err := tlog.Open(d, o)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/admission"
+	"github.com/openvstorage/arakoon-go/core/rare"
 )
 
 // Request is a client update passed to Submit or Forward. Update holds the encoded update and must
@@ -218,7 +219,7 @@ func (p *proposer) propose(now core.Time) {
 	p.queue.scheduler.Discount = p.discount(now)
 	p.queue.admitWaiting(now)
 	for len(p.queue.requests) > 0 && p.mayPropose() && !p.r.leaderTasks.HoldsUpdates() {
-		k, bytes := p.queue.batch(p.r.log.StepBytes(core.MaxBatchBytes))
+		k, bytes := p.queue.batch(p.r.limit(rare.BatchUpdates, core.MaxBatchUpdates), p.r.log.StepBytes(core.MaxBatchBytes))
 		stamp := p.r.clock.logTime(now)
 		size := core.BatchBytes(k, bytes)
 		runs := forwardedRuns(p.queue.requests[:k])
@@ -326,9 +327,9 @@ func (p *proposer) failAll() {
 //
 // A batch also ends when its undiscounted cost reaches the window, because the state machine limits
 // the size of the results of one instance.
-func (q *queue) batch(maxBytes int) (k, bytes int) {
+func (q *queue) batch(maxUpdates, maxBytes int) (k, bytes int) {
 	var cost int64
-	for ; k < min(len(q.requests), core.MaxBatchUpdates) && cost < q.scheduler.Window; k++ {
+	for ; k < min(len(q.requests), maxUpdates) && cost < q.scheduler.Window; k++ {
 		n := len(q.requests[k].Update)
 		if k > 0 && bytes+n > maxBytes {
 			break

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/rare"
 )
 
 // This file forwards queries for the master's core.LeaderTasks, such as lease keep-alives. Queries
@@ -76,7 +77,7 @@ func (q *queries) tick(now core.Time) {
 	if version, _ := q.r.node.Version(); version >= core.QueryPromiseSince {
 		m.Promised = q.r.node.CountedPromise()
 	}
-	for ; q.sent < min(len(q.pending), core.MaxQueries); q.sent++ {
+	for ; q.sent < q.sendable(); q.sent++ {
 		m.Items = append(m.Items, q.pending[q.sent].QueryItem)
 	}
 	q.r.sendRequest(now, q.master, m)
@@ -94,12 +95,17 @@ func (q *queries) whyNoQueries() error {
 	}
 }
 
+// sendable returns the number of pending queries that may be in flight.
+func (q *queries) sendable() int {
+	return min(len(q.pending), q.r.limit(rare.Queries, core.MaxQueries))
+}
+
 func (q *queries) sendDue() core.Time {
 	master := q.r.destination()
 	switch {
 	case len(q.pending) == 0 || master == core.NoSeat:
 		return core.Never
-	case q.sent < min(len(q.pending), core.MaxQueries) || master != q.master:
+	case q.sent < q.sendable() || master != q.master:
 		return 0
 	default:
 		return q.retryAt
@@ -246,7 +252,7 @@ func (d *leaderTasks) serveQueries(now core.Time) {
 		if !ready || d.r.applier.applied < min(q.index, dependsOn) {
 			return false
 		}
-		if q.from != to || len(items) == core.MaxQueries {
+		if q.from != to || len(items) == d.r.limit(rare.Queries, core.MaxQueries) {
 			d.sendQueryResults(now, to, items)
 			to = q.from
 			items = nil

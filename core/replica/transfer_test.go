@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/rare"
 )
 
 // transferChunks is the number of chunks in the snapshot of a transferBench.
@@ -194,7 +195,7 @@ func TestExports_AreClosedWhenTheirPagesUseSpaceThatIsLow(t *testing.T) {
 func TestLog_GrowsBeyondItsLimitOnlyForProgressAndWithinTheFreeSpace(t *testing.T) {
 	b, _ := exportBench(t)
 	r := b.nodes[0]
-	r.cfg.HoldBytes = 1
+	r.cfg.Rare = withLimit(rare.HoldBytes, 1)
 	next := b.status(0).Checkpoint + 1
 	b.write(b.elect(), 10, 40)
 	b.pass(2 * maintenanceInterval)

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/rare"
 	"github.com/openvstorage/arakoon-go/core/tlog"
 )
 
@@ -88,7 +89,7 @@ func TestUncompared_NothingIsKeptIfTheHistoriesCanBeCompared(t *testing.T) {
 		b.freeze = 10
 		b.configure = func(_ int, c *Config) {
 			c.Retention = tlog.Retention{Bytes: 1 << 40}
-			c.MinSkippedBytes = 1
+			c.Rare = withLimit(rare.SkippedBytes, 1)
 		}
 	}
 	t.Run("by the lineages", func(t *testing.T) {

@@ -48,7 +48,7 @@ func (l *Log) NextInstall(s core.Instance, setting []byte) *InstallJob {
 	}
 	state := l.w.state
 	state.Commit = max(state.Commit, s)
-	read := &ReadJob{d: l.d, dir: l.opts.Dir, damage: l.damage, from: max(s+1, l.base)}
+	read := &ReadJob{d: l.d, rare: l.opts.Rare, dir: l.opts.Dir, damage: l.damage, from: max(s+1, l.base)}
 	read.extents, read.tail = l.index.snapshot()
 	l.raiseBase(s + 1)
 	l.lendWriter()
@@ -121,7 +121,7 @@ func (j *InstallJob) carry() error {
 	}
 	files := openFiles{d: j.oldLog.d, dir: j.oldLog.dir}
 	defer files.close()
-	for from := j.oldLog.from; from <= j.last; from += maxReadEntries {
+	for from := j.oldLog.from; from <= j.last; from += j.oldLog.maxEntries() {
 		r := *j.oldLog
 		r.from = from
 		r.through = j.last

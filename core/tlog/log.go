@@ -7,6 +7,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
+	"github.com/openvstorage/arakoon-go/core/rare"
 )
 
 // Default values for Options, in bytes.
@@ -39,6 +40,8 @@ type Options struct {
 	// gets its own batch, and records that do not fit go into the next batch. If zero,
 	// DefaultBatchBytes is used.
 	BatchBytes int
+	// Rare is off except in simulations.
+	Rare rare.Hook
 	// Rand fills its argument with random bytes, which are used for the incarnation and the segment
 	// salts. It is required. A job that starts a new segment calls Rand on the job's goroutine.
 	Rand func([]byte)

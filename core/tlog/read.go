@@ -7,6 +7,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
+	"github.com/openvstorage/arakoon-go/core/rare"
 )
 
 // maxReadEntries is the maximum number of entries that one ReadJob returns.
@@ -22,6 +23,7 @@ type ReadJob struct {
 	damage        *damage
 	from, through core.Instance
 	maxBytes      int
+	rare          rare.Hook
 	queued        []core.Entry // entries in the range that are appended but not yet durable
 	buf           []byte       // read buffer, allocated on first use
 
@@ -29,6 +31,10 @@ type ReadJob struct {
 	best    []location    // best[k] is the location of instance from+k
 	entries []core.Entry
 	err     error
+}
+
+func (j *ReadJob) maxEntries() core.Instance {
+	return core.Instance(rare.Limit(j.rare, rare.LogReadEntries, maxReadEntries))
 }
 
 // queuedSegment is the placeholder segment number of entries that are not yet durable. It sorts
@@ -49,7 +55,7 @@ type location struct {
 // approximately maxBytes, but the first entry is always included. The job may run concurrently with
 // appends and syncs. It sees the log as it was when NextRead was called.
 func (l *Log) NextRead(from, through core.Instance, maxBytes int) *ReadJob {
-	j := &ReadJob{d: l.d, dir: l.opts.Dir, damage: l.damage, from: from, through: through, maxBytes: maxBytes, buf: l.readBuf}
+	j := &ReadJob{d: l.d, rare: l.opts.Rare, dir: l.opts.Dir, damage: l.damage, from: from, through: through, maxBytes: maxBytes, buf: l.readBuf}
 	l.readBuf = nil
 	if from != 0 && from < l.base {
 		j.err = collapsedError(from, l.base)
@@ -219,7 +225,7 @@ func (j *ReadJob) locate(files *openFiles) error {
 	span := int64(0)
 	var candidates []extent
 	for _, ext := range extents[first:] {
-		if ext.max < j.from || ext.min > j.from+maxReadEntries || through != 0 && span >= int64(j.maxBytes) && ext.min > through {
+		if ext.max < j.from || ext.min > j.from+j.maxEntries() || through != 0 && span >= int64(j.maxBytes) && ext.min > through {
 			continue
 		}
 		list := []extent{ext}
@@ -231,13 +237,13 @@ func (j *ReadJob) locate(files *openFiles) error {
 		}
 		for _, ext := range list {
 			candidates = append(candidates, ext)
-			if ext.max >= j.from && ext.min <= j.from+maxReadEntries && (through == 0 || span < int64(j.maxBytes)) {
+			if ext.max >= j.from && ext.min <= j.from+j.maxEntries() && (through == 0 || span < int64(j.maxBytes)) {
 				through = max(through, ext.max)
 				span += ext.end - ext.off
 			}
 		}
 	}
-	through = min(through, j.through, j.from+maxReadEntries-1)
+	through = min(through, j.through, j.from+j.maxEntries()-1)
 	if j.from == 0 || through < j.from {
 		return nil
 	}

@@ -56,7 +56,7 @@ func (l *Log) NextRewrite(s core.Instance, setting []byte, undecided []core.Entr
 	s = max(s, l.base-1)
 	state := l.state
 	state.Commit = max(state.Commit, s)
-	read := &ReadJob{d: l.d, dir: l.opts.Dir, damage: l.damageAfterQueue(), from: s + 1, through: l.last}
+	read := &ReadJob{d: l.d, rare: l.opts.Rare, dir: l.opts.Dir, damage: l.damageAfterQueue(), from: s + 1, through: l.last}
 	read.extents, read.tail = l.index.snapshot()
 	l.overlayQueued(read, l.queue.recs)
 	l.lendWriter()

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/rare"
 )
 
 // Options configures an Archiver. Only Bucket is required.
@@ -30,6 +31,8 @@ type Options struct {
 	Timeout      time.Duration
 	SegmentBytes int // approximate size limit of a segment before compression (default 8 MiB)
 	ChunkBytes   int // approximate size of a piece of a full backup (default 1 MiB)
+	// Rare is off except in simulations.
+	Rare rare.Hook
 }
 
 func (o *Options) setDefaults() {

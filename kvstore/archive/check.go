@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/rare"
 )
 
 // segmentsPerJob limits the number of segments that one job verifies.
@@ -59,7 +60,7 @@ func (a *Archiver) continueCheck() {
 		case c.result.Checksum == Checksum{} && c.result.Problem == "":
 			return c.readBackup(b)
 		case c.log != nil && c.result.Problem == "":
-			return c.readSegments(limit)
+			return c.readSegments(rare.Limit(a.opts.Rare, rare.ArchiveObjects, segmentsPerJob), limit)
 		default:
 			c.result.At = now
 			return c.record(b, marker)
@@ -122,9 +123,9 @@ func (c *check) close() {
 	}
 }
 
-// readSegments checks segments with about limit bytes of entries, and stops at the backup's instance.
-func (c *check) readSegments(limit int) error {
-	for range segmentsPerJob {
+// readSegments checks at most count segments with about limit bytes of entries, and stops at the backup's instance.
+func (c *check) readSegments(count, limit int) error {
+	for range count {
 		before := c.log.At
 		values, err := c.log.Next()
 		if err == io.EOF {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/rare"
 )
 
 // keptBackups is the number of newest verified full backups that are kept whatever their age.
@@ -135,7 +136,7 @@ func (tl *Timeline) expireSegments(names []string, count int) []string {
 // deleteExpired deletes the next expired objects. The job is stopped when the lease ends.
 func (a *Archiver) deleteExpired() {
 	k := &a.keeper
-	names := k.expired[:min(len(k.expired), deletesPerJob)]
+	names := k.expired[:min(len(k.expired), rare.Limit(a.opts.Rare, rare.ArchiveObjects, deletesPerJob))]
 	marker := a.term.marker
 	deleted := 0
 	run := func(b Bucket) error {

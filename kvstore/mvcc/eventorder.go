@@ -36,11 +36,11 @@ func (o *eventOrders) all() []eventOrder {
 	return nil
 }
 
-// add records the order of a revision if it is large, and discards the oldest orders as needed.
-// keys must hold the keys of all of the revision's events.
-func (o *eventOrders) add(revision int64, keys []string) {
+// add records the order of a revision if it has more than large events, and discards the oldest orders
+// as needed. keys must hold the keys of all of the revision's events.
+func (o *eventOrders) add(revision int64, keys []string, large int) {
 	kept := o.all()
-	if len(keys) <= largeRevision || len(kept) > 0 && kept[len(kept)-1].revision >= revision {
+	if len(keys) <= large || len(kept) > 0 && kept[len(kept)-1].revision >= revision {
 		return
 	}
 	positions := make([]int32, len(keys))

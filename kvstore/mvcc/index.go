@@ -1,6 +1,10 @@
 package mvcc
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/openvstorage/arakoon-go/core/rare"
+)
 
 // Index reads each new event once on behalf of all watchers on a node, and wakes the watchers whose
 // span contains the event's key. If it cannot read all new events, it wakes every watcher. The zero
@@ -123,14 +127,15 @@ func (x *Index) Advance(r Reader) error {
 // processed.
 func (x *Index) markEvents(s *state) (through int64) {
 	through = x.through
-	budget := eventsPerAdvance
+	budget := s.limit(rare.IndexEvents, eventsPerAdvance)
+	large := s.limit(rare.WatchShortcuts, largeRevision)
 	var revision int64
 	var keys []string // of the events of revision that have been read
 	for _, r := range s.runsFrom(through + 1) {
 		through = s.eachEvent(r, through, budget, func(e storedEvent) bool {
 			budget--
 			if e.revision != revision {
-				x.orders.add(revision, keys)
+				x.orders.add(revision, keys, large)
 				revision = e.revision
 				keys = keys[:0]
 			}
@@ -146,7 +151,7 @@ func (x *Index) markEvents(s *state) (through int64) {
 		}
 	}
 	if s.outcome() == 0 {
-		x.orders.add(revision, keys)
+		x.orders.add(revision, keys, large)
 	}
 	return through
 }

@@ -1,5 +1,7 @@
 package mvcc
 
+import "github.com/openvstorage/arakoon-go/core/rare"
+
 // To read a key at revision r, find the first version that was superseded after r, or the current
 // version if there is none. That version is the result if it was written at or before r. Otherwise
 // the key did not exist at r. A version is stored in the history segment (run) of the revision that
@@ -57,6 +59,7 @@ func (s *state) peek(src *source, revision int64) *candidate {
 func (s *state) refill(src *source, revision int64) {
 	from := src.lower
 	seen := 0
+	batch := s.limit(rare.PastRecords, sourceBatch)
 	src.lower = src.upper
 	s.ascendHeads(from, src.upper, func(mapKey string, r Record) bool {
 		key := mapKey[len(currentPrefix):]
@@ -69,7 +72,7 @@ func (s *state) refill(src *source, revision int64) {
 			src.ready = append(src.ready, candidate{s.parseRecord(key, r), mapKey})
 		}
 		seen++
-		if seen < sourceBatch {
+		if seen < batch {
 			return true
 		}
 		src.lower = max(src.resume(key, early, revision), mapKey+"\x00")

@@ -1,5 +1,7 @@
 package mvcc
 
+import "github.com/openvstorage/arakoon-go/core/rare"
+
 // run is a segment of history. It contains the events of the revisions [first, last] and the
 // versions that those events superseded.
 type run struct {
@@ -101,7 +103,7 @@ func (s *state) writeRuns(space Space, before Counters) {
 		n.oldest = r.last + 1
 		n.HistoryBytes -= r.bytes
 	}
-	if n.runBytes >= runBytes || n.Compacted != before.Compacted && n.Compacted >= n.runFirst {
+	if n.runBytes >= int64(s.limit(rare.HistoryRun, runBytes)) || n.Compacted != before.Compacted && n.Compacted >= n.runFirst {
 		writeClosedRun(space, n.openRun())
 		n.runFirst = n.Revision + 1
 		n.runBytes = 0

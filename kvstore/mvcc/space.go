@@ -1,6 +1,10 @@
 package mvcc
 
-import "bytes"
+import (
+	"bytes"
+
+	"github.com/openvstorage/arakoon-go/core/rare"
+)
 
 // Reader provides read access to an ordered key-value map. The map must not change while this
 // package reads it. This package never calls a Reader method from within an Ascend callback, and
@@ -40,6 +44,15 @@ type HeadReader interface {
 	// Load returns the whole values for the given handles, and may read them in parallel. The store
 	// must not retain the results. Load may be called from within a Scan callback.
 	Load(handles []any) [][]byte
+}
+
+// limit returns the value of a limit, which is usual except in simulations. The Reader carries the hook, because
+// it is the only argument that all functions of this package have.
+func (s *state) limit(site rare.Site, usual int) int {
+	if r, ok := s.reader.(interface{ Rare() rare.Hook }); ok {
+		return rare.Limit(r.Rare(), site, usual)
+	}
+	return usual
 }
 
 // wholeRecords implements HeadReader for a Reader that always loads whole values.

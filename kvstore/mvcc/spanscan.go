@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+
+	"github.com/openvstorage/arakoon-go/core/rare"
 )
 
 // Events are stored by revision, so a scan for the events of a span also reads those of all other
@@ -55,7 +57,7 @@ func (p *spanScan) each(cursor int64) (through int64) {
 func (p *spanScan) scan(cursor int64) (through int64, shortcut func() int64) {
 	var revision int64
 	misses := 0
-	nextLookup := firstLookupMisses
+	nextLookup := p.s.limit(rare.WatchShortcuts, firstLookupMisses)
 	through = p.s.eachEvent(p.runs[0], cursor, p.budget, func(e storedEvent) bool {
 		p.budget -= e.weight()
 		if e.revision != revision {

@@ -1,5 +1,7 @@
 package mvcc
 
+import "github.com/openvstorage/arakoon-go/core/rare"
+
 func (s *state) txn(t Txn) Result {
 	result := Result{Succeeded: true}
 	operations := t.Then
@@ -124,7 +126,7 @@ func (s *state) record(old version, new Entry) bool {
 	}
 	c.old = old
 	c.new = new
-	c.rewrite = old.recordLen <= MaxPlainBytes && s.rewrittenBytes < maxRewrittenBytes
+	c.rewrite = old.recordLen <= MaxPlainBytes && s.rewrittenBytes < s.limit(rare.RewrittenBytes, maxRewrittenBytes)
 	if c.rewrite {
 		s.rewrittenBytes += old.recordLen
 	} else {

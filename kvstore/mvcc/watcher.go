@@ -1,5 +1,7 @@
 package mvcc
 
+import "github.com/openvstorage/arakoon-go/core/rare"
+
 // Event describes a change to one key.
 type Event struct {
 	Deleted bool
@@ -158,7 +160,7 @@ func (w *Watcher) read(s *state, batch *Batch, maxBytes int64, fits func(bytes i
 	var before Batch   // the batch without the events of that revision
 	var values eventValues
 	refused := false
-	scan := spanScan{s: s, span: w.Span, runs: runs, orders: w.orders, budget: eventsPerBatch}
+	scan := spanScan{s: s, span: w.Span, runs: runs, orders: w.orders, budget: s.limit(rare.WatchEvents, eventsPerBatch)}
 	scan.visit = func(e storedEvent) bool {
 		if !w.wants(e) {
 			return true
@@ -291,7 +293,7 @@ func (e storedEvent) weight() int { return 1 + (1+len(e.key))/entryOverhead }
 // appendEvents appends one chunk of the events that are stored under the map keys in [from, to). It
 // returns the map key of the following event, or "" if there is none.
 func (s *state) appendEvents(chunk []storedEvent, from, to string) (_ []storedEvent, next string) {
-	left := eventsPerChunk
+	left := s.limit(rare.WatchEvents, eventsPerChunk)
 	s.ascend(from, to, func(key string, stored []byte) bool {
 		e := s.parseEvent(numberAt(key, 2), stored)
 		if s.refusal != 0 {

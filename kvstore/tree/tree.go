@@ -9,6 +9,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
+	"github.com/openvstorage/arakoon-go/core/rare"
 )
 
 // Options configures a Tree. The options cannot be changed once the tree is open.
@@ -26,6 +27,8 @@ type Options struct {
 	// WithoutFreeList makes Open accept a file whose free list is damaged. The entries of such a tree
 	// can be read, but no checkpoint may begin (see Tree.Failed).
 	WithoutFreeList bool
+	// Rare is off except in simulations.
+	Rare rare.Hook
 }
 
 // Tree is an open store file. Except for Root, its methods must be called by one goroutine at a
@@ -48,6 +51,7 @@ type Tree struct {
 	// the next checkpoint that modifies entries.
 	shrinking  bool
 	slicePages int // pages written per call to Checkpoint.Run
+	rare       rare.Hook
 
 	current  atomic.Pointer[Root]
 	roots    []*Root // roots that readers may still retain
@@ -101,7 +105,8 @@ func open(d disk.Disk, file disk.File, o Options) (*Tree, error) {
 	o.VacuumPages = cmp.Or(o.VacuumPages, DefaultVacuumPages)
 	o.SlicePages = cmp.Or(o.SlicePages, slicePages)
 	t := &Tree{d: d, file: file, slots: m.slots, size: m.size, highest: m.highest, vacuumPages: uint64(o.VacuumPages), slicePages: o.SlicePages,
-		f: newCachingReader(file, o.Cache)}
+		rare: o.Rare,
+		f:    newCachingReader(file, o.Cache)}
 	t.freeList, err = t.f.readFreeList(t.newest())
 	if o.WithoutFreeList && IsUnreadable(err) {
 		t.freeList = &freeList{allocator: allocator{end: t.newest().pages}}
@@ -234,6 +239,8 @@ func (t *Tree) begin(m Meta) *Checkpoint {
 	return c
 }
 
+func (t *Tree) vacuumBudget(usual int) int { return rare.Limit(t.rare, rare.VacuumPages, usual) }
+
 // BeginMaintenance starts a checkpoint that only frees and moves pages, without changing any
 // entries. It is useful while Stats().NeedsMaintenance is true.
 func (t *Tree) BeginMaintenance() *Checkpoint {
@@ -244,7 +251,8 @@ func (t *Tree) BeginMaintenance() *Checkpoint {
 		if t.shrinking {
 			slack = used / shrinkDivisor / 2
 		}
-		c.merge.mover = &mover{tailStart: uint32(used + slack), budget: moveBudget, searchBudget: searchBudget, startAt: t.vacuumResumeAt}
+		c.merge.mover = &mover{tailStart: uint32(used + slack), budget: t.vacuumBudget(moveBudget), searchBudget: t.vacuumBudget(searchBudget),
+			startAt: t.vacuumResumeAt}
 	}
 	return c
 }
@@ -358,7 +366,7 @@ func (t *Tree) trackVacuumProgress(c *Checkpoint) {
 			v.resumeAt = v.searchStoppedAt
 		}
 		advanced := v.startAt.before(v.resumeAt)
-		further = v.movedValue || (v.budget < moveBudget || v.searchStopped) && advanced && t.vacuumPasses < maxIdle
+		further = v.movedValue || (v.budget < t.vacuumBudget(moveBudget) || v.searchStopped) && advanced && t.vacuumPasses < maxIdle
 		t.vacuumResumeAt = v.resumeAt
 		if v.resumeAt.key == "" && !advanced {
 			t.vacuumPasses++

@@ -9,6 +9,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/openvstorage/arakoon-go/core/admission"
+	"github.com/openvstorage/arakoon-go/core/rare"
 )
 
 // maxKeepAliveBatch is the number of keep-alives of one stream that can share a round trip. It allows 5,000 per
@@ -101,7 +102,7 @@ func (s *Server) renew(ctx context.Context, first int64, more <-chan int64) ([]r
 	queued := callerOf(ctx).account.NewClaim(admission.QueuedCalls)
 	defer queued.Release()
 	batch := []*leaseQuery{{id: first}}
-	for len(more) > 0 && len(batch) < maxKeepAliveBatch && queued.Resize(int64(len(batch))) {
+	for len(more) > 0 && len(batch) < s.limit(rare.PortBatch, maxKeepAliveBatch) && queued.Resize(int64(len(batch))) {
 		batch = append(batch, &leaseQuery{id: <-more})
 	}
 	if err := s.consult(ctx, batch, true); err != nil {

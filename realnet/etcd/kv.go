@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/openvstorage/arakoon-go/core/rare"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/h2"
 )
@@ -76,7 +77,7 @@ func (s *Server) RangeStream(r *pb.RangeRequest, stream grpc.ServerStreamingServ
 	c := callerOf(ctx)
 	q := rangeOf(r)
 	send := func(page mvcc.Result, last bool) error {
-		parts := splitBySize(each(page.Entries, keyValueOf), s.cfg.Limits.FragmentBytes)
+		parts := splitBySize(each(page.Entries, keyValueOf), s.limit(rare.FragmentBytes, fragmentBytes))
 		for _, part := range parts[:len(parts)-1] {
 			m := &pb.RangeStreamResponse{RangeResponse: &pb.RangeResponse{Kvs: part}}
 			if err := c.send(ctx, m, c.response.Split(int64(proto.Size(m)+h2.QueuedBytes))); err != nil {
@@ -101,6 +102,13 @@ func (s *Server) RangeStream(r *pb.RangeRequest, stream grpc.ServerStreamingServ
 	return send(whole, true)
 }
 
+// fragmentBytes is the size at which a response is split for RangeStream, and for a watcher that accepts fragments.
+// It is etcd's default limit on the size of a message.
+const fragmentBytes = 3 << 19
+
+// pageKeys is the number of keys that a paginated read takes from one view.
+const pageKeys = 1 << 14
+
 // pageBytes limits one page of a paginated range read. It is enough for an entry of the maximum size.
 const pageBytes = 2 * mvcc.MaxValueBytes
 
@@ -109,7 +117,7 @@ const pageBytes = 2 * mvcc.MaxValueBytes
 // retained between pages.
 func (s *Server) eachPage(ctx context.Context, q mvcc.Range, serializable bool, visit func(page mvcc.Result, last bool) error) error {
 	var revision, count int64
-	for left, keys := q.Limit, int64(s.cfg.Limits.PageKeys); ; serializable = true {
+	for left, keys := q.Limit, int64(s.limit(rare.PageKeys, pageKeys)); ; serializable = true {
 		q.Limit = keys
 		if left > 0 {
 			q.Limit = min(keys, left)

@@ -11,6 +11,7 @@ import (
 	lockpb "go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
 
 	"github.com/openvstorage/arakoon-go/core/admission"
+	"github.com/openvstorage/arakoon-go/core/rare"
 	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/gateway"
 	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/h2"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
@@ -148,4 +149,9 @@ func (s *Server) Close() {
 	_ = s.http.Close() // closing a ConnQueue cannot fail
 	s.wg.Wait()
 	s.h2.Close()
+}
+
+// limit returns the value of a limit, which is usual except in simulations.
+func (s *Server) limit(site rare.Site, usual int) int {
+	return rare.Limit(s.cfg.Limits.Rare, site, usual)
 }

@@ -242,7 +242,7 @@ func TestWatch_ProgressComesAfterEveryEventBelowIt(t *testing.T) {
 	c := newCluster(t, 1, guard.Limits{})
 	conn, newest := c.dial(0, "root"), int64(0)
 	for range 48 { // so many rounds that the request is taken up between two
-		newest = c.put(conn, "k", strings.Repeat("v", guard.DefaultWatchRoundBytes/4))
+		newest = c.put(conn, "k", strings.Repeat("v", watchRoundBytes/4))
 	}
 	w := c.watch(conn)
 	w.create(&pb.WatchCreateRequest{Key: []byte("quiet")})

@@ -33,7 +33,7 @@ func TestWatch_ASlowConsumerHasNoQueueAndDoesNotBlockUpdates(t *testing.T) {
 	c.ctx, cancel = context.WithTimeout(c.ctx, nettest.Timeout)
 	defer cancel()
 	for range 16 {
-		c.put(conn, "k", strings.Repeat("v", guard.DefaultWatchRoundBytes/4))
+		c.put(conn, "k", strings.Repeat("v", watchRoundBytes/4))
 	}
 	for range 2 { // the first closes the run, the second drops it
 		_, err := pb.NewKVClient(conn).Compact(c.ctx, &pb.CompactionRequest{Revision: c.put(conn, "k", "")})
@@ -42,7 +42,7 @@ func TestWatch_ASlowConsumerHasNoQueueAndDoesNotBlockUpdates(t *testing.T) {
 	kept := 0
 	for response := slowConsumer.next(); response.CompactRevision == 0; response = slowConsumer.next() {
 		kept += proto.Size(response)
-		require.Less(t, kept, 7*guard.DefaultWatchRoundBytes/2, "more than the response that is being sent, and the next")
+		require.Less(t, kept, 7*watchRoundBytes/2, "more than the response that is being sent, and the next")
 	}
 }
 
@@ -213,17 +213,17 @@ func TestWatch_AStreamThatIsNotReadCannotKeepRequestMemory(t *testing.T) {
 	conn, gate := c.dial(0, "root"), c.ports[0].cfg.Gate
 	start := c.put(conn, "k", "")
 	for range 8 {
-		c.put(conn, "k", strings.Repeat("v", guard.DefaultWatchRoundBytes))
+		c.put(conn, "k", strings.Repeat("v", watchRoundBytes))
 	}
 	stream := c.watch(conn)
 	stream.create(&pb.WatchCreateRequest{Key: []byte("k"), StartRevision: start})
-	nettest.Eventually(t, "the stream cannot send", func() bool { return c.pool(0, "medium_responses").Held > 2*guard.DefaultWatchRoundBytes })
+	nettest.Eventually(t, "the stream cannot send", func() bool { return c.pool(0, "medium_responses").Held > 2*watchRoundBytes })
 	large := &pb.WatchCreateRequest{Key: make([]byte, 1<<20)}
 	require.NoError(t, stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: large}}))
 	nettest.Eventually(t, "the request is admitted", func() bool { return c.pool(0, "large_requests").Held > 0 })
 	stats := c.ports[0].Stats()
 	require.Greater(t, stats.RequestBytes, int64(1<<20))
-	require.Greater(t, stats.ResponseBytes, int64(guard.DefaultWatchRoundBytes))
+	require.Greater(t, stats.ResponseBytes, int64(watchRoundBytes))
 
 	other := gate.Open("other", &net.TCPAddr{}, func() bool { return true })
 	defer other.Close()

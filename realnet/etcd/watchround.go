@@ -8,6 +8,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/openvstorage/arakoon-go/core/admission"
+	"github.com/openvstorage/arakoon-go/core/rare"
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/transport"
@@ -15,6 +16,9 @@ import (
 )
 
 const (
+	// watchRoundBytes is the memory for events that a stream fills before it sends its responses. The stream may
+	// exceed it to reach the end of a revision.
+	watchRoundBytes = 512 << 10
 	// roundWork is the work after which a round reads no further watcher. It keeps an ordinary round
 	// from becoming a long scan, which would have to take turns with large lists.
 	roundWork = admission.ShortScanWork / 2
@@ -216,7 +220,7 @@ func (ws *watchStream) attempt(r *round, m *guard.Meter) error {
 		return errFeatureOff
 	}
 	r.policy = view.Policy()
-	roundBytes := int64(ws.server.cfg.Limits.WatchRoundBytes)
+	roundBytes := int64(ws.server.limit(rare.WatchRound, watchRoundBytes))
 	var work int64
 	charge := func(n int64) bool {
 		work += n
@@ -224,7 +228,7 @@ func (ws *watchStream) attempt(r *round, m *guard.Meter) error {
 	}
 	fits := func(events int64) bool { return ws.reserve(r, r.used+watchResponseBytes+events) }
 	for _, w := range *r.queue {
-		if r.used >= roundBytes || work >= roundWork && !r.everyone || !fits(0) {
+		if r.used >= roundBytes || work >= int64(ws.server.limit(rare.WatchRound, roundWork)) && !r.everyone || !fits(0) {
 			break
 		}
 		if !charge(watcherWork) {
@@ -266,8 +270,8 @@ func (ws *watchStream) reserve(r *round, bytes int64) bool {
 	if r.claim == nil {
 		r.claim = ws.caller.account.NewClaim(admission.Responses)
 	}
-	for _, size := range [...]int64{bytes + min(r.held, int64(ws.server.cfg.Limits.WatchRoundBytes)), bytes} {
-		if r.claim.Resize(size) {
+	for _, size := range [...]int64{bytes + min(r.held, int64(ws.server.limit(rare.WatchRound, watchRoundBytes))), bytes} {
+		if !ws.server.cfg.Limits.Rare.Takes(rare.WatchMemory) && r.claim.Resize(size) {
 			r.held = size
 			return true
 		}
@@ -342,7 +346,7 @@ func (ws *watchStream) appendResponses(responses []*pb.WatchResponse, w *watcher
 	w.progressDue = false
 	response := &pb.WatchResponse{Header: ws.server.header(batch.Progress), WatchId: w.id, Events: each(batch.Events, eventOf)}
 	if w.fragment {
-		return append(responses, fragments(response, ws.server.cfg.Limits.FragmentBytes)...)
+		return append(responses, fragments(response, ws.server.limit(rare.FragmentBytes, fragmentBytes))...)
 	}
 	return append(responses, response)
 }

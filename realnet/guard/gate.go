@@ -13,6 +13,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/admission"
+	"github.com/openvstorage/arakoon-go/core/rare"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
@@ -23,6 +24,8 @@ type Gate struct {
 	// A request is logged if it takes at least SlowAfter, or if the node works on it for at least CostlyAfter. A value
 	// that is not positive disables that condition. Both must be set before the first call of Open.
 	SlowAfter, CostlyAfter time.Duration
+	// Rare is off except in simulations. It must be set before the first call of Open too.
+	Rare rare.Hook
 
 	slowRequests *Warnings
 	usage        usageTable

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/openvstorage/arakoon-go/core/admission"
+	"github.com/openvstorage/arakoon-go/core/rare"
 )
 
 // Limits bounds the connections, memory and time that a node spends on clients and peers.
@@ -40,16 +41,11 @@ type Limits struct {
 	HandshakeMS   int // milliseconds for a new connection to complete its handshake, on any port
 	// ClientMemory is the budget, in bytes, for the requests and responses of all clients.
 	ClientMemory int
-	// PageKeys is the number of keys that a paginated read of the etcd port takes from one view.
-	PageKeys int
-	// WatchRoundBytes is the memory for events that an etcd watch stream fills before it sends its
-	// responses. The stream may exceed it to reach the end of a revision.
-	WatchRoundBytes int
-	// FragmentBytes is the size at which a response is split for etcd's RangeStream, and for a watcher that accepts fragments.
-	FragmentBytes int
 	// ChangeFeedBytes is the memory for the recent changes from which a native watch can resume. Its
 	// default is kvstore.DefaultChangeFeedBytes divided by MemoryDivisor.
 	ChangeFeedBytes int
+	// Rare is off except in simulations. A server replaces it with the hook of its Environment.
+	Rare rare.Hook
 }
 
 // Default values for the fields of Limits.
@@ -67,10 +63,6 @@ const (
 	DefaultClientMemory = 400 << 20
 	DefaultClientStall  = 30_000 // in milliseconds
 	DefaultHandshake    = 5_000  // in milliseconds
-
-	DefaultPageKeys        = 1 << 14
-	DefaultWatchRoundBytes = 512 << 10
-	DefaultFragmentBytes   = 3 << 19 // etcd's default limit on the size of a message
 )
 
 // SetDefaults replaces zero fields with their defaults and applies Scale to the byte limits. It
@@ -87,9 +79,6 @@ func (l *Limits) SetDefaults() {
 	orDefault(&l.ConnBytes, DefaultConnBytes)
 	orDefault(&l.ClientStallMS, DefaultClientStall)
 	orDefault(&l.HandshakeMS, DefaultHandshake)
-	orDefault(&l.PageKeys, DefaultPageKeys)
-	orDefault(&l.WatchRoundBytes, DefaultWatchRoundBytes)
-	orDefault(&l.FragmentBytes, DefaultFragmentBytes)
 	orDefault(&l.MemoryDivisor, 1)
 	orDefault(&l.Watchers, DefaultWatchers/l.MemoryDivisor)
 	orDefault(&l.ClientMemory, max(DefaultClientMemory/l.MemoryDivisor, admission.MinMemory))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/admission"
+	"github.com/openvstorage/arakoon-go/core/rare"
 )
 
 // Meter charges the work and the memory of one read to its client. See Account.Read. It is not safe
@@ -188,11 +189,11 @@ func (m *Meter) TryHold(n int64) bool {
 // their turn.
 func (m *Meter) Work(n int64) bool {
 	m.work += n
-	switch kind := scanKind(m.work); {
+	switch kind := m.scanKind(m.work); {
 	case m.err != nil:
 	case kind > m.needs:
 		m.err = m.beginScan(kind)
-	case m.work-m.charged >= admission.Quantum:
+	case m.work-m.charged >= m.workLimit(admission.Quantum):
 		m.err = m.yield()
 	}
 	return m.err == nil
@@ -202,7 +203,7 @@ func (m *Meter) Work(n int64) bool {
 // value. It makes the read wait for its turn first, but charges nothing. It returns false if the
 // attempt must stop.
 func (m *Meter) Expect(n int64) bool {
-	if kind := scanKind(m.work + n); m.err == nil && kind > m.needs {
+	if kind := m.scanKind(m.work + n); m.err == nil && kind > m.needs {
 		m.err = m.beginScan(kind)
 	}
 	return m.err == nil
@@ -210,15 +211,19 @@ func (m *Meter) Expect(n int64) bool {
 
 // scanKind returns the value of Meter.needs for a read with the given work. The values ascend with the work. A single
 // large step makes a scan long, because reads of huge values would otherwise take all turns of the short scans.
-func scanKind(work int64) admission.Resource {
+func (m *Meter) scanKind(work int64) admission.Resource {
 	switch {
 	case work > admission.ShortScanWork:
 		return admission.LongScans
-	case work > admission.FreeWork:
+	case work > m.workLimit(admission.FreeWork):
 		return admission.ShortScans
 	default:
 		return 0
 	}
+}
+
+func (m *Meter) workLimit(usual int64) int64 {
+	return rare.Limit(m.account.gate.Rare, rare.ScanWork, usual)
 }
 
 // beginScan turns the read into a scan of the given kind, or returns errNeedsTurn.

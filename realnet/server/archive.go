@@ -30,7 +30,7 @@ func (c *Config) newArchiver() (core.Archiver, error) {
 		buckets = append(buckets, b)
 	}
 	return archive.NewArchiver(archive.Options{Bucket: buckets[0], BulkBucket: buckets[1], Destination: c.BackupDestination,
-		Interval: c.BackupInterval, Retention: c.BackupRetention}), nil
+		Interval: c.BackupInterval, Retention: c.BackupRetention, Rare: c.Environment.Rare}), nil
 }
 
 // InitArchive makes the master create or adopt the marker of a new or emptied backup destination.

@@ -135,6 +135,7 @@ func (c *Config) Prepare() error {
 	config.SetDefaults(&c.Settings, &c.NodeSettings)
 	c.Limits.Connections = cmp.Or(c.MaxConnections, c.Limits.Connections)
 	c.Limits.SetDefaults()
+	c.Limits.Rare = c.Environment.Rare
 	c.Limits.ReserveDescriptors(c.tlsPorts())
 	c.LeasePeriod = cmp.Or(c.LeasePeriod, core.DefaultLease)
 	c.DiskTimeout = max(c.DiskTimeout, c.LeasePeriod)

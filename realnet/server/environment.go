@@ -8,6 +8,7 @@ import (
 	"runtime"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/rare"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/realnet/internal/sys"
 )
@@ -34,6 +35,8 @@ type Environment struct {
 	Yield func()
 	// Observer, if not nil, is informed of the node's progress.
 	Observer Observer
+	// Rare makes limits tiny and selects rare paths. It is off except in the simulation of the whole server.
+	Rare rare.Hook
 }
 
 // An Observer is informed of the progress of a node. Its methods are called concurrently by the

@@ -154,7 +154,8 @@ func (s *Server) openStore() (*kvstore.Store, error) {
 	}
 	opts := kvstore.Options{Disk: s.storeDisk, Path: s.cfg.StoreFile, Cache: s.cfg.pageCache,
 		Functions: s.cfg.Functions, CheckpointEntries: uint64(s.cfg.CheckpointEntries), CheckpointBytes: uint64(s.cfg.CheckpointBytes),
-		MemtablesPerPoint: uint64(s.cfg.Limits.MemoryDivisor), SmallStoreMemtables: s.cfg.smallStoreMemtables()}
+		MemtablesPerPoint: uint64(s.cfg.Limits.MemoryDivisor), SmallStoreMemtables: s.cfg.smallStoreMemtables(),
+		Rare: s.cfg.Environment.Rare}
 	opts.ChangeFeedBytes = cmp.Or(s.cfg.Limits.ChangeFeedBytes,
 		kvstore.DefaultChangeFeedBytes/s.cfg.Limits.MemoryDivisor)
 	opts.OpenDamaged = true
@@ -189,7 +190,7 @@ func (s *Server) openReplica() (*replica.Replica, error) {
 		CheckpointPeriod: s.cfg.CheckpointPeriod, ScrubPeriod: max(s.cfg.ScrubPeriod, 0),
 		MaxDataBytes: max(s.cfg.MaxDataBytes, 0),
 		ReadOnly:     s.cfg.ReadOnly, Rand: env.Rand, Trace: env.trace(), Archiver: archiver,
-		RecentReopens: s.cfg.recentReopens,
+		RecentReopens: s.cfg.recentReopens, Rare: env.Rare,
 	}, s.logDisk, env.stateMachine(s.store), env.Clock())
 	if err != nil {
 		return nil, errors.Join(err, s.store.Close())
@@ -214,6 +215,7 @@ func (s *Server) start(ls *listeners) {
 	s.protection.setMembers(s.replica.Members())
 	s.slots = guard.NewSlots("client", s.cfg.Limits.Connections, s.cfg.logOf(LogClients))
 	s.gate = guard.NewGate(s.cfg.Limits.Gate(), s.cfg.logOf(LogClients))
+	s.gate.Rare = s.cfg.Environment.Rare
 	s.gate.SlowAfter = s.cfg.SlowRequest
 	s.gate.CostlyAfter = s.cfg.CostlyRequest
 	ls.pace(s.gate)

@@ -59,6 +59,7 @@ func (t *tally) add(a *seedResult, twice bool) {
 	if config.IsFocused(a.Seed) {
 		t.focused++
 		t.focusedFaults.Add(a.Faults)
+		t.marks.AddFocused(a.Marks)
 		return
 	}
 	t.seeds++

@@ -34,6 +34,9 @@ func TestEachRuleCanFail(t *testing.T) {
 	own := `import _ "` + modulePath + "/"
 	for _, c := range []struct{ name, file, body, want string }{
 		{"core imports the log", "core/a.go", own + `core/tlog"`, "the protocol is a pure function"},
+		{"a server enables rare paths", "realnet/a.go", `import "` + modulePath + `/core/rare"; var h = rare.New(nil)`, "may switch on the hook"},
+		{"a renamed import hides it", "cmd/a/a.go", `import r "` + modulePath + `/core/rare"; var h = r.New(nil)`, "may switch on the hook"},
+		{"simtest enables rare paths", "sim/simtest/a.go", `var s = config.DrawRare(1, 1)`, "may switch on the hook"},
 		{"disk knows no log", "core/disk/a.go", own + `core/tlog"`, "independent of the replica"},
 		{"replica knows no store", "core/replica/a.go", own + `kvstore"`, "only through an interface"},
 		{"host knows no store", "realnet/host/a.go", own + `kvstore"`, "the thin adapter"},

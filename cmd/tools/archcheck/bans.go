@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/openvstorage/arakoon-go/core/rare"
 )
 
 // pureTrees lists the directory trees whose code runs inside the deterministic simulator. The
@@ -37,6 +39,7 @@ var bannedImports = []struct{ path, reason string }{
 var allowedImports = []struct{ dir, path, reason string }{
 	{"core/replica", "sync/atomic", "many goroutines read the published view and lease"},
 	{"kvstore", "sync/atomic", "reference counts of immutable views that are shared between goroutines"},
+	{"sim/internal/config", "sync/atomic", "the simulation of the whole server shares a rare.Hook between goroutines"},
 	{"kvstore/function", "context", "a call forwards its context to the client"},
 	{"sim/internal/whatif", "net/url", "it only parses the address of the page"},
 }

@@ -15,6 +15,7 @@
 //	modules.go       allowed third-party modules
 //	bans.go          constructs that would make the simulated code nondeterministic
 //	advice.go        advice for operators stays out of core
+//	rare.go          only the simulators switch on the hook of package rare
 //	commands.go      how commands load the configuration and write files
 //	packages.go      package comments, and the location of main packages
 //	readingorder.go  a package has one reading order, which names all of its source files

@@ -47,8 +47,8 @@ func newLayer(packages, reason string, mayUse ...*layer) *layer {
 
 // These layers contain the deterministic code.
 var (
-	// Every layer may use remedies, because any package may report a problem to an operator.
-	remedies = newLayer("core/remedy",
+	// Every layer may use these packages, because any package may report a problem to an operator, or have a rare path.
+	leaves = newLayer("core/rare core/remedy",
 		"all layers import these types, so they must have no dependencies")
 	protocol = newLayer("core core/le",
 		"the protocol is a pure function and must not depend on any other layer")
@@ -178,7 +178,7 @@ func (s *source) checkOwnImport(p token.Pos, used string) []finding {
 		return nil
 	case own == nil:
 		reason = "the directory belongs to no layer in cmd/tools/archcheck/imports.go"
-	case layerOf(used) == own, layerOf(used) == remedies, slices.Contains(own.mayUse, layerOf(used)):
+	case layerOf(used) == own, layerOf(used) == leaves, slices.Contains(own.mayUse, layerOf(used)):
 		return nil
 	default:
 		reason = own.reason

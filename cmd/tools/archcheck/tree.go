@@ -205,6 +205,7 @@ func checkSource(s *source) []finding {
 	all = append(all, checkImports(s)...)
 	all = append(all, checkMainPackage(s)...)
 	all = append(all, checkAdvice(s)...)
+	all = append(all, checkRareHook(s)...)
 	all = append(all, checkCommandBans(s)...)
 	return append(all, checkBans(s)...)
 }

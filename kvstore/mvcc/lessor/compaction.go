@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/rare"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
@@ -38,6 +39,7 @@ const stepsPerAge = 8
 // change of master therefore does not delay compaction, but a process restart does.
 type compaction struct {
 	Retention
+	rare        rare.Hook
 	ages        []revisionAge // creation times of the uncompacted revisions, oldest first
 	sizeTarget  int64         // revision at which to compact to meet Retention.Bytes, or 0
 	spaceLimit  int64         // bytes of history for which every voter has space, or 0 for no limit
@@ -111,10 +113,10 @@ const (
 // trimDue returns the time at which to propose an mvcc.Trim. It does not depend on the retention
 // settings, because it only completes a compaction that has already happened.
 func (c *compaction) trimDue(n *mvcc.Counters) core.Time {
-	if n.ObsoleteBytes < minTrimmedBytes {
+	if n.ObsoleteBytes < rare.Limit[int64](c.rare, rare.TrimBytes, minTrimmedBytes) {
 		return core.Never
 	}
-	return later(c.compactedAt, trimAfter)
+	return later(c.compactedAt, rare.Limit(c.rare, rare.TrimDelay, trimAfter))
 }
 
 // due returns the time at which the next compaction is needed.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/admission"
+	"github.com/openvstorage/arakoon-go/core/rare"
 	"github.com/openvstorage/arakoon-go/kvstore/internal/sorted"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
@@ -75,6 +76,7 @@ func (l *lease) remaining(now core.Time) time.Duration {
 // leases tracks all leases in the MVCC store and their deadlines. The deadlines are meaningful only
 // after the restart method has initialized them.
 type leases struct {
+	rare rare.Hook
 	byID sorted.Map[int64, *lease]
 	// byDeadline orders the leases by deadline. After the deadlines are reset, a lease is missing
 	// until its deadline has been recomputed. It is also missing while it is in overdue.
@@ -96,9 +98,10 @@ type leases struct {
 	tickAt core.Time
 }
 
-func newLeases() leases {
+func newLeases(hook rare.Hook) leases {
 	sooner := func(a, b *lease) bool { return compareDeadlines(a, b) < 0 }
 	return leases{
+		rare:       hook,
 		byID:       new(btree.Map[int64, *lease]),
 		byDeadline: btree.NewBTreeGOptions(sooner, btree.Options{NoLocks: true}),
 		overdue:    new(admission.Queue),
@@ -112,7 +115,7 @@ func newLeases() leases {
 func (ls *leases) reset() {
 	expiring := ls.expiring
 	lastRevoke := ls.lastRevoke
-	*ls = newLeases()
+	*ls = newLeases(ls.rare)
 	ls.expiring = expiring
 	ls.lastRevoke = lastRevoke
 }
@@ -194,11 +197,13 @@ func (ls *leases) restart(now core.Time, clock int64) {
 	ls.sweep()
 }
 
+func (ls *leases) perStep(usual int) int { return rare.Limit(ls.rare, rare.LeaseBatch, usual) }
+
 func (ls *leases) sweep() {
 	if !ls.lastRestart.sweeping {
 		return
 	}
-	left := leasesPerSweep
+	left := ls.perStep(leasesPerSweep)
 	ls.lastRestart.sweeping = false
 	ls.byID.Ascend(ls.lastRestart.next, func(id int64, l *lease) bool {
 		left--
@@ -297,7 +302,7 @@ func (ls *leases) requests(now core.Time, clock int64) (requests []mvcc.Request)
 	ls.toRenew.Scan(func(id int64) bool {
 		l, _ := ls.byID.Get(id)
 		requests = append(requests, mvcc.Renewed{Lease: l.Ref()})
-		return len(requests) < maxLeasesPerBatch
+		return len(requests) < ls.perStep(maxLeasesPerBatch)
 	})
 	if refs := ls.expire(now); len(refs) > 0 {
 		requests = append(requests, mvcc.Expire{Leases: refs})
@@ -312,7 +317,7 @@ func (ls *leases) requests(now core.Time, clock int64) (requests []mvcc.Request)
 // queueOverdue moves a bounded number of leases from byDeadline to overdue. It reports whether it has moved
 // all whose deadlines have passed.
 func (ls *leases) queueOverdue(now core.Time) bool {
-	for range leasesPerSweep {
+	for range ls.perStep(leasesPerSweep) {
 		l, some := ls.byDeadline.Min()
 		if !some || l.deadline > now {
 			return true
@@ -333,7 +338,7 @@ func (ls *leases) expire(now core.Time) (refs []mvcc.LeaseRef) {
 		skip = func(any) admission.Skip { return admission.SkipNothing }
 	}
 	var keys, bytes int64
-	for e := ls.overdue.Next(skip); e != nil && len(refs) < maxLeasesPerBatch; e = ls.overdue.Next(skip) {
+	for e := ls.overdue.Next(skip); e != nil && len(refs) < ls.perStep(maxLeasesPerBatch); e = ls.overdue.Next(skip) {
 		l := e.Value.(*lease)
 		keys += l.Keys
 		bytes += l.Bytes

@@ -8,13 +8,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/rare"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
 func TestRestart_SetsDeadlinesInSlicesAndAllAsOfItsMoment(t *testing.T) {
 	const many, ttl = 3*leasesPerSweep + 1, 100
-	le, began := New(Retention{}, func() uint64 { return 0 }), core.Time(0).Add(time.Hour)
+	le, began := New(Retention{}, rare.Hook{}, func() uint64 { return 0 }), core.Time(0).Add(time.Hour)
 	ls := &le.leases
 	for id := range int64(many) {
 		ls.observe(0, mvcc.Lease{ID: id - 5, Serial: id + 1, TTL: ttl, Renewed: true})
@@ -39,7 +40,7 @@ func TestRestart_SetsDeadlinesInSlicesAndAllAsOfItsMoment(t *testing.T) {
 
 func TestQuery_HasNoEffectUnlessItIsWellFormedAndAuthorizedUnderTheMastersPolicy(t *testing.T) {
 	const policy = 7
-	le := New(Retention{}, func() uint64 { return policy })
+	le := New(Retention{}, rare.Hook{}, func() uint64 { return policy })
 	lease := mvcc.Lease{ID: -1, Serial: 2, TTL: 10, GrantedAt: 4, Renewed: true, Keys: 5, Bytes: 6, Owner: strings.Repeat("u", mvcc.MaxOwnerBytes)}
 	le.leases.observe(0, lease)
 	le.Lead(0, core.Ballot{Round: 1})
@@ -66,7 +67,7 @@ func TestQuery_HasNoEffectUnlessItIsWellFormedAndAuthorizedUnderTheMastersPolicy
 }
 
 func TestQuery_AKeepAliveDependsOnlyOnItsRevocationAndOnTheUsers(t *testing.T) {
-	le := New(Retention{}, func() uint64 { return 0 })
+	le := New(Retention{}, rare.Hook{}, func() uint64 { return 0 })
 	grant := func(id int64) { le.leases.observe(0, mvcc.Lease{ID: id, Serial: id, TTL: 2, Renewed: true}) }
 	propose := func(i core.Instance, u command.Update) {
 		le.Proposed(i, [][]byte{command.Encode(command.UpdateAs{User: "u", Update: u})})
@@ -94,7 +95,7 @@ func TestQuery_AKeepAliveDependsOnlyOnItsRevocationAndOnTheUsers(t *testing.T) {
 }
 
 func TestExpire_OwnersTakeTurnsAndOnlyLargeLeasesAreDeferred(t *testing.T) {
-	ls := newLeases()
+	ls := newLeases(rare.Hook{})
 	add := func(id int64, owner string, keys int64) {
 		ls.observe(core.Time(id), mvcc.Lease{ID: id, Serial: id, TTL: 2, Renewed: true, Owner: owner, Keys: keys})
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/rare"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
@@ -41,8 +42,8 @@ type notes struct {
 
 // New returns a Lessor for an empty key space. policy returns the fingerprint of the current users
 // and roles (see Query.Policy).
-func New(r Retention, policy func() uint64) *Lessor {
-	return &Lessor{policy: policy, leases: newLeases(), compaction: compaction{Retention: r.withDefaults()}}
+func New(r Retention, hook rare.Hook, policy func() uint64) *Lessor {
+	return &Lessor{policy: policy, leases: newLeases(hook), compaction: compaction{Retention: r.withDefaults(), rare: hook}}
 }
 
 // NoteLease records that a lease was written. A zero Serial means that the lease was deleted.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/admission"
+	"github.com/openvstorage/arakoon-go/core/rare"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
@@ -35,7 +36,7 @@ func (s *session) handle(r *wire.Request) bool {
 		return s.serveReads() && s.flushReplies() && s.queueUpdate(r)
 	case r.Query != nil:
 		s.reads = append(s.reads, *r)
-		return s.submitUpdates() && (len(s.reads) < maxReadBatch || s.serveReads())
+		return s.submitUpdates() && (len(s.reads) < rare.Limit(s.server.cfg.Limits.Rare, rare.PortBatch, maxReadBatch) || s.serveReads())
 	default:
 		return s.submitUpdates() && s.serveReads() && s.waitIdle() && s.handleCommand(r) &&
 			(len(s.replies) < freeResponseBytes || s.flushReplies())

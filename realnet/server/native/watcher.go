@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core/admission"
+	"github.com/openvstorage/arakoon-go/core/rare"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/changefeed"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
@@ -199,7 +200,7 @@ type watchRead struct {
 func (r *watchRead) next(progress changefeed.Progress) (err error) {
 	expansion := r.watcher.expansion
 	maxBytes := smallMessage
-	if r.meter.TryHold(int64(largeMessage * expansion)) {
+	if !r.watcher.session.server.cfg.Limits.Rare.Takes(rare.WatchMemory) && r.meter.TryHold(int64(largeMessage*expansion)) {
 		maxBytes = largeMessage
 		r.held = largeMessage
 	}

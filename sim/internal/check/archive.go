@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/rare"
 	"github.com/openvstorage/arakoon-go/kvstore/archive"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
@@ -195,7 +196,7 @@ func (n *node) checkNewTimeline(name string) *oracle.Violation {
 		installed := n.checker.node(peer).archiving.installedThrough >= previous.End
 		behind := peer.Truth != n.Truth || peer.Position() <= previous.End || read.behind
 		keepers = append(keepers, logKeeper{Seat: peer.Seat, MayLack: installed || behind, Unanswered: read.unanswered,
-			LostData: n.W.Opts.HoldBytes > 0 || peer.Corrupted || peer.DiskChanges > 0 || peer.Fills > 0})
+			LostData: n.W.Opts.Rare.Has(rare.HoldBytes) || peer.Corrupted || peer.DiskChanges > 0 || peer.Fills > 0})
 	}
 	return n.W.Unless(checkArchiveGap(n.Seat, previous, keepers, n.W.Exceptions), exception.DamagedArchive,
 		a.damagedThrough > 0)

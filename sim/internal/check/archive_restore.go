@@ -109,7 +109,8 @@ func (a *archiveRecord) CheckRestore(c *archive.Catalog, t archive.Target, timel
 	if err != nil {
 		return a.restoreFailed(timeline, want, "it cannot be located", err)
 	}
-	opts := kvstore.Options{Disk: simdisk.NewMem(0), Path: "restored", Cache: tree.NewCache(0), Functions: config.Functions()}
+	opts := kvstore.Options{Disk: simdisk.NewMem(0), Path: "restored", Cache: tree.NewCache(0), Functions: config.Functions(),
+		Rare: a.References()[0].Rare}
 	store, err := route.Open(archive.Replay{Store: opts, Owner: core.Incarnation{1}})
 	if err != nil {
 		return a.restoreFailed(timeline, want, "its restore failed", err)
@@ -141,7 +142,8 @@ func (a *archiveRecord) restoreFailed(timeline int, i core.Instance, what string
 // That cluster has other revisions, so only the native keys and the users are compared.
 func (a *archiveRecord) CheckFounding(c *archive.Catalog, t archive.Target, timeline int, want core.Instance,
 	random func([]byte)) *oracle.Violation {
-	opts := kvstore.Options{Disk: simdisk.NewMem(0), Path: "restored", Cache: tree.NewCache(0), Functions: config.Functions()}
+	opts := kvstore.Options{Disk: simdisk.NewMem(0), Path: "restored", Cache: tree.NewCache(0), Functions: config.Functions(),
+		Rare: a.References()[0].Rare}
 	restored, err := a.found(c, t, opts, random)
 	if err != nil {
 		return a.restoreFailed(timeline, want, "no cluster can be founded from it", err)

@@ -58,6 +58,7 @@ func (n *Node) newArchiver() core.Archiver {
 	if n.W.Opts.Archive > 0 {
 		deleted := map[string]bool{}
 		opts := ArchiveOptions(&n.W.Opts)
+		opts.Rare = n.rareHook()
 		opts.Bucket = &bucket{n: n, kind: replica.JobArchive, deleted: deleted}
 		opts.BulkBucket = &bucket{n: n, kind: replica.JobBackup, deleted: deleted}
 		n.Archiver = archive.NewArchiver(opts)

@@ -43,6 +43,7 @@ func (n *Node) openStore(d disk.Disk) (*machine, error) {
 	}
 	opts.Functions = n.available(opts.Functions)
 	opts.OpenDamaged = true
+	opts.Rare = n.rareHook()
 	s, err := kvstore.Open(opts)
 	if err != nil {
 		return nil, err
@@ -54,7 +55,7 @@ func (n *Node) openStore(d disk.Disk) (*machine, error) {
 func StoreOptions(o *config.Options, d disk.Disk, cache *tree.Cache) kvstore.Options {
 	store := kvstore.Options{Disk: d, Path: StorePath, Cache: cache,
 		CheckpointEntries: uint64(o.FreezeEntries), CheckpointBytes: uint64(o.FreezeBytes),
-		VacuumPages: o.Vacuum, SlicePages: o.Slice, Functions: config.Functions()}
+		VacuumPages: o.Vacuum, SlicePages: o.Slice, Functions: config.Functions(), Rare: o.Rare.Replicated()}
 	store.Revisions.Age = o.CompactionAge()
 	store.Revisions.Bytes = int64(o.HistoryBytes)
 	return store

@@ -1,5 +1,7 @@
 package cluster
 
+import "github.com/openvstorage/arakoon-go/core/rare"
+
 // Mark is a coverage mark: a rare situation in which a particular kind of bug would show up. A seed
 // sweep counts the seeds that hit each mark, and fails if a mark has become much rarer than its
 // baseline, because the simulator has then lost coverage. Marks do not affect a run.
@@ -117,7 +119,9 @@ const (
 	MarkStrangerRefused
 	MarkLoneRejoins
 	MarkLoneStopped
-	markEnd
+	// Each site of package rare has a mark too.
+	firstRareMark
+	markEnd = firstRareMark + Mark(rare.FirstOfPorts)
 )
 
 // markInfo describes a coverage mark. Its usual field is the measured number of runs that hit the
@@ -241,6 +245,15 @@ var markTable = [markEnd]markInfo{
 	MarkQuietPeriod:        {"truce", "a cluster recovered in a quiet period and fault injection resumed", 741},
 }
 
+// rareUsual is the usual field of all rare sites. It requires one run of each in a sweep of 100 seeds.
+const rareUsual = 140
+
+func init() {
+	for site, d := range rare.Sites[:rare.FirstOfPorts] {
+		markTable[firstRareMark+Mark(site)] = markInfo{"rare-" + d.Name, "a node reached this rare site while it was enabled", rareUsual}
+	}
+}
+
 // String returns the name of the mark.
 func (m Mark) String() string { return markTable[m].name }
 
@@ -279,4 +292,10 @@ func (c *MarkCounts) AddSeed(o MarkCounts) {
 			c[m]++
 		}
 	}
+}
+
+// AddFocused is like AddSeed for a focused run. It counts only the rare sites, some of which need the workload of a preset.
+func (c *MarkCounts) AddFocused(o MarkCounts) {
+	clear(o[:firstRareMark])
+	c.AddSeed(o)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
+	"github.com/openvstorage/arakoon-go/core/rare"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
@@ -106,6 +107,7 @@ func (n *Node) Config() replica.Config {
 		Dir:   LogDir,
 		Rand:  random.Fill,
 		Trace: n.traced,
+		Rare:  n.rareHook(),
 	}
 	cfg.Core.ProcessID = cfg.Core.Seed
 	cfg.RecentReopens = n.recentReopens
@@ -117,6 +119,17 @@ func (n *Node) Config() replica.Config {
 		w.Script.Config(n, &cfg)
 	}
 	return cfg
+}
+
+// rareHook returns a new hook for the node's current process. It takes no rare path once the faults have ended,
+// because some paths, such as a step-down, interrupt the service.
+func (n *Node) rareHook() rare.Hook {
+	w := n.W
+	return w.Opts.Rare.Hook(w.Seed, fmt.Sprint(n.Seat, "/", n.Life), func(site rare.Site) bool {
+		permitted := !w.Healed || !rare.Sites[site].IsPath()
+		w.Coverage.HitIf(permitted, firstRareMark+Mark(site))
+		return permitted
+	})
 }
 
 // Start starts a new process on the node, unless one is running or the node must stay down. An

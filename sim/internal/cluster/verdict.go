@@ -164,7 +164,7 @@ func (t *Truth) setChosenLog(g *oracle.ChosenLog, opts *config.Options) {
 	t.Log = g
 	t.Members.Log = g
 	t.Locality = oracle.Locality{Log: g, Opts: opts}
-	t.Reference = &oracle.Reference{Log: g}
+	t.Reference = &oracle.Reference{Log: g, Rare: opts.Rare.Replicated()}
 	t.LiveData = oracle.NewLiveData(g)
 	t.Digests = oracle.Digests{Reference: t.Reference}
 }

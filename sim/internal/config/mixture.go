@@ -3,6 +3,7 @@ package config
 import (
 	"time"
 
+	"github.com/openvstorage/arakoon-go/core/rare"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 )
 
@@ -59,16 +60,16 @@ func (o *Options) swarmMixture(seed uint64) {
 	if s := choice.NamedStream(seed, "options/limits"); s.Below(limitsOneIn) == 0 {
 		o.swarmLimits(s)
 	}
+	if choice.NamedStream(seed, "options/rare").Below(2) == 0 {
+		o.Rare |= DrawRare(seed, rare.FirstOfPorts)
+	}
 	o.Rates[FaultDestinationDamage] = choice.Pick(choice.NamedStream(seed, "options/damage"),
 		FaultDestinationDamage.Class().PPM...)
 }
 
-// swarmLimits draws the limits and timeouts whose defaults a run would never reach.
+// swarmLimits draws the settings whose defaults a run would never reach.
 func (o *Options) swarmLimits(s *choice.Stream) {
 	o.RetainBytes = choice.Pick(s, 0, 0, 10_000)
-	o.HoldBytes = choice.Pick(s, 0, 1, 50_000)
-	o.UpdateWindow = choice.Pick(s, 0, 0, 2_000)
-	o.Unwritten = choice.Pick(s, 0, 0, 30_000)
 	o.StableFor = choice.Pick(s, 0, 5, 10)
 	o.ArchivePeriod = choice.Pick(s, 0, 2, 10)
 	o.ArchiveTimeout = choice.Pick(s, 0, 5, 40)

@@ -156,10 +156,6 @@ type Options struct {
 	// MaxPending limits the number of updates, and of reads, that may be queued in a process. Zero
 	// selects the defaults, which a run never reaches.
 	MaxPending int
-	// UpdateWindow is the cost in bytes of the updates that a master admits at a time, or 0 for the default.
-	UpdateWindow int
-	// Unwritten is the number of bytes that may wait for a write to the log, or 0 for the default.
-	Unwritten int
 	// ValueLimit is the length from which every second node rejects a value, or 0 for the default.
 	ValueLimit int
 	// SizeLimit is the size of the live data in bytes above which the first of every three nodes refuses updates that
@@ -261,9 +257,6 @@ type Options struct {
 	Retain int
 	// RetainBytes is the size of the log that is kept although checkpoints cover it.
 	RetainBytes int
-	// HoldBytes is the size by which the log may exceed RetainBytes for the archive or for a stalled peer. Zero
-	// selects the default, which a run never reaches.
-	HoldBytes int
 	// Scrub is the period of the scrub in tenths of a lease period, or 0 to disable it.
 	Scrub int
 	// Hold is the time for which a node keeps log entries for a peer that is catching up, in tenths
@@ -293,9 +286,6 @@ type Options struct {
 	Slice int
 	// Chunk is the size of a snapshot chunk in bytes, or 0 for the default.
 	Chunk int
-	// Skip is the number of bytes of log replay that a snapshot must save a lagging peer before it
-	// is offered in place of the log. Zero selects the default, which a run never reaches.
-	Skip int
 	// Vacuum is the number of free pages at which the store file is shrunk. Zero selects the
 	// default, which a run never reaches.
 	Vacuum int
@@ -333,6 +323,9 @@ type Options struct {
 	// ArchiveTimeout is the time after which an access to the backup destination counts as hanging, in tenths of a
 	// lease period, or 0 for 20.
 	ArchiveTimeout int
+
+	// Rare is the set of limits that are tiny, and of rare paths that the nodes take at random during fault injection.
+	Rare RareSet
 
 	// NoSpec ignores the check spec-step, to show the damage that a wrong step causes later. No seed sets it.
 	NoSpec bool
@@ -562,7 +555,6 @@ var Fields = append([]field{
 	intField("pages", 1<<12, 1<<30, func(o *Options) *int { return &o.Pages }),
 	intField("slice", 0, 1<<20, func(o *Options) *int { return &o.Slice }),
 	intField("chunk", 0, 1<<30, func(o *Options) *int { return &o.Chunk }),
-	intField("skip", 0, 1<<30, func(o *Options) *int { return &o.Skip }),
 	intField("vacuum", 0, 1<<20, func(o *Options) *int { return &o.Vacuum }),
 	ppmField("rot", func(o *Options) *int { return &o.DiskCorruption }),
 	ppmField("heads", func(o *Options) *int { return &o.HeaderCorruption }),
@@ -576,12 +568,12 @@ var Fields = append([]field{
 	intField("archive-period", 0, 10, func(o *Options) *int { return &o.ArchivePeriod }),
 	intField("archive-timeout", 0, 100, func(o *Options) *int { return &o.ArchiveTimeout }),
 	intField("retain-bytes", 0, 1<<30, func(o *Options) *int { return &o.RetainBytes }),
-	intField("hold-bytes", 0, 1<<30, func(o *Options) *int { return &o.HoldBytes }),
-	intField("update-window", 0, 1<<30, func(o *Options) *int { return &o.UpdateWindow }),
-	intField("unwritten", 0, 1<<30, func(o *Options) *int { return &o.Unwritten }),
 	intField("value-limit", 0, 1<<20, func(o *Options) *int { return &o.ValueLimit }),
 	intField("size-limit", 0, 1<<30, func(o *Options) *int { return &o.SizeLimit }),
 	intField("stable-for", 0, 20, func(o *Options) *int { return &o.StableFor }),
+	{Name: "rare", Values: "set of [rare sites](#rare-sites)",
+		Print: func(o *Options) string { return o.Rare.String() },
+		Parse: parseRare},
 	boolField("no-spec", func(o *Options) *bool { return &o.NoSpec }),
 	boolField("observable", func(o *Options) *bool { return &o.Observable }),
 }, rateFields()...)

@@ -14,6 +14,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/core/rare"
 )
 
 var rewrite = flag.Bool("rewrite", false, "rewrite docs/reference/simulator-options.md from the code")
@@ -37,7 +39,7 @@ For an option that is marked with †, zero selects the server's default, which 
 // TestOptionsPageIsCurrent compares docs/reference/simulator-options.md with the code.
 func TestOptionsPageIsCurrent(t *testing.T) {
 	const name = "../../../docs/reference/simulator-options.md"
-	want := pageHead + optionTables(t) + faultClassesTable()
+	want := pageHead + optionTables(t) + faultClassesTable() + rareSitesTable()
 	if *rewrite {
 		require.NoError(t, os.WriteFile(name, []byte(want), 0o644))
 	}
@@ -91,6 +93,20 @@ func faultClassesTable() string {
 	b.WriteString("\n## Fault classes\n\nThe option `faults` accepts these names:\n\n| Class | Fault |\n|---|---|\n")
 	for f := range SlotFaults {
 		fmt.Fprintf(&b, "| `%s` | %s |\n", f, sentence(f.Class().Description))
+	}
+	return b.String()
+}
+
+func rareSitesTable() string {
+	var b strings.Builder
+	b.WriteString("\n## Rare sites\n\nThe option `rare` accepts these names. A limit gets one of its " +
+		"[tiny values](../../core/rare/sites.go), and a path is taken at random.\n\n| Site | Kind | Meaning |\n|---|---|---|\n")
+	for _, d := range rare.Sites[:rare.FirstOfPorts] {
+		kind := "limit"
+		if d.IsPath() {
+			kind = "path"
+		}
+		fmt.Fprintf(&b, "| `%s` | %s | %s |\n", d.Name, kind, d.Meaning)
 	}
 	return b.String()
 }

@@ -218,7 +218,6 @@ func (o *Options) ApplyStorage(c *replica.Config) {
 	c.LogCacheBytes = int64(o.Cache)
 	c.TLogMaxSize = int64(o.Segment)
 	c.Retention = tlog.Retention{Entries: uint64(o.Retain), Bytes: int64(o.RetainBytes)}
-	c.HoldBytes = int64(o.HoldBytes)
 	c.Compress = o.Compress
 	c.Reserve = int64(o.Reserve)
 	c.BatchBytes = o.Batch
@@ -240,9 +239,6 @@ func (o *Options) ApplyStorage(c *replica.Config) {
 		c.Limits = replica.Limits{Updates: o.MaxPending, Reads: o.MaxPending, Bytes: maxPendingBytes, Log: 10 * maxPendingBytes,
 			Window: maxPendingBytes / 8}
 	}
-	c.Limits.Window = cmp.Or(o.UpdateWindow, c.Limits.Window)
-	c.Limits.Log = cmp.Or(o.Unwritten, c.Limits.Log)
-	c.MinSkippedBytes = int64(o.Skip)
 	c.ScrubPeriod = o.Tenths(o.Scrub)
 	c.FeedHold = o.Tenths(o.Hold)
 }

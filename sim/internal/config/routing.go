@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/rare"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 )
 
@@ -102,7 +103,7 @@ func focusedForwarding(o *Options, s *choice.Stream) {
 		o.shortLog()
 		o.MaxEntries = 1
 		o.FreezeEntries = choice.Pick(s, 2, 5)
-		o.Skip = 1
+		o.Rare = o.Rare.With(rare.SkippedBytes)
 	}
 	// Slow apply jobs let followers overtake the master, and prolong the replay after a restart.
 	o.SlowJob = choice.Pick(s, 0, 200_000)

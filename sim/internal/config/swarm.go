@@ -44,7 +44,6 @@ func Swarm(seed uint64) Options {
 	if o.DiskCorruption > 0 {
 		o.Scrub = choice.Pick(choice.NamedStream(seed, "options/scrub"), 0, 10, 20, 40)
 	}
-	o.Skip = choice.Pick(choice.NamedStream(seed, "options/skip"), 0, 0, 1, 10_000)
 	o.ReadHold = choice.Pick(choice.NamedStream(seed, "options/read-hold"), 0, 0, 20_000, 200_000)
 	o.ReadAlone = choice.Pick(choice.NamedStream(seed, "options/read-alone"), 0, 500_000, choice.Million)
 	o.LeaseReplay = choice.Pick(choice.NamedStream(seed, "options/echo"), 0, 0, 0, 20_000)

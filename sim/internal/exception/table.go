@@ -108,7 +108,7 @@ var (
 		Name:   "archive-gap",
 		Checks: []string{"archive-continues"},
 		Rule:   "A voter keeps the entries that the archive still needs.",
-		Period: "A voter whose disk has been corrupt, replaced or full, and a run with the option hold-bytes.",
+		Period: "A voter whose disk has been corrupt, replaced or full, and a run with the rare site hold-bytes.",
 		Reason: "The entries were lost, or the node has removed them to free space.",
 	})
 )

@@ -7,6 +7,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
+	"github.com/openvstorage/arakoon-go/core/rare"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
@@ -15,7 +16,8 @@ import (
 // in-memory store. The state of a node is compared with it after a restart or a snapshot
 // installation.
 type Reference struct {
-	Log *ChosenLog
+	Log  *ChosenLog
+	Rare rare.Hook // the limits that change the stored state
 	// front and back are the stores to which the chosen values are applied. front is at the highest
 	// instance requested so far. back serves requests for older instances and is rebuilt from the
 	// start when necessary.
@@ -59,7 +61,7 @@ func (r *Reference) Clock(i core.Instance) core.LogClock {
 
 // newStore returns an empty store. A store needs a file in order to go through a recovery.
 func (r *Reference) newStore() *kvstore.Store {
-	opts := kvstore.Options{Functions: config.Functions(), Disk: simdisk.NewMem(0), Path: "reference"}
+	opts := kvstore.Options{Functions: config.Functions(), Disk: simdisk.NewMem(0), Path: "reference", Rare: r.Rare}
 	if len(r.Log.recoveries) == 0 {
 		return kvstore.New(opts)
 	}

@@ -3,6 +3,7 @@ package replay
 import (
 	"slices"
 
+	"github.com/openvstorage/arakoon-go/core/rare"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/internal/steps"
@@ -93,10 +94,14 @@ func (s *shrinker) dropSteps() {
 	}
 }
 
-// dropClasses tries to disable each fault class.
+// dropClasses tries to disable each fault class and each rare site.
 func (s *shrinker) dropClasses() {
 	for f := range config.SlotFaults {
 		s.options(func(o *config.Options) { o.Faults &^= 1 << f })
+	}
+	s.options(func(o *config.Options) { o.Rare = 0 })
+	for site := range rare.FirstOfPorts {
+		s.options(func(o *config.Options) { o.Rare &^= 1 << site })
 	}
 }
 

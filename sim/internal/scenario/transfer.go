@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/rare"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/stage"
@@ -14,7 +15,9 @@ import (
 // transfer, and again when the node asks for the entries after the snapshot. Both times, the master
 // offers a newer snapshot. A node that started again in either case might never finish.
 func runLongSnapshot(s *stage.Stage) string {
-	s.Script.Config = func(_ *cluster.Node, c *replica.Config) { c.HoldBytes = 1 }
+	s.Script.Config = func(_ *cluster.Node, c *replica.Config) {
+		c.Rare = rare.New(func(site rare.Site) int64 { return map[rare.Site]int64{rare.HoldBytes: 1}[site] })
+	}
 	master := s.Boot()
 	if master == nil {
 		return ""

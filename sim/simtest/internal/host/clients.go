@@ -12,6 +12,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/openvstorage/arakoon-go/core/rare"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
@@ -51,6 +52,9 @@ func (c *Cluster) Peers() peer.Nodes { return c.nodes[0].baseConfig().Nodes }
 
 // LimitsMailbox reports whether Options.Configure limits the number of calls in a node's mailbox.
 func (c *Cluster) LimitsMailbox() bool { return c.nodes[0].baseConfig().Limits.MailboxCalls != 0 }
+
+// RareHook returns the hook that Options.Configure gives to a node.
+func (c *Cluster) RareHook() rare.Hook { return c.nodes[0].baseConfig().Environment.Rare }
 
 // Dial opens a connection from the client's machine.
 func (k *Client) Dial(ctx context.Context, network, address string) (net.Conn, error) {

@@ -161,6 +161,7 @@ func (n *node) startIfDue() {
 		cfg.Disk = processDisk{p, n.disk}
 		cfg.Environment = server.Environment{
 			Clock: p.now, Dial: p.net.Dial, Listen: p.listen, Rand: random.Fill, Yield: p.yield, Observer: o,
+			Rare: cfg.Environment.Rare, // off unless the simulation of the whole server has set it
 		}
 		p.exit(p.run(cfg))
 	})

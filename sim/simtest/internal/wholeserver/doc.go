@@ -2,7 +2,7 @@
 //
 // Three production nodes, with their event loops, workers, peer transport, TLS and both client ports,
 // run under the random faults of package simtest. A workload uses them through the native client, etcd's
-// gRPC API and the JSON gateway. Each seed makes some limits of the ports small, such as the keys per page.
+// gRPC API and the JSON gateway. Each seed enables a random subset of the sites of package rare.
 //
 // # Checks
 //
@@ -31,6 +31,7 @@
 // # Reading order
 //
 //	server_test.go     the phases of a seed, its limits, and the checks for progress and leaks
+//	rare_test.go       the tiny limits and the rare paths of a seed
 //	actor_test.go      the goroutines of the workload, their clients and their bursts
 //	exchange_test.go   recording the calls of the etcd API
 //	gateway_test.go    sending these calls through the JSON gateway

@@ -76,6 +76,8 @@ func TestServer_ANodeWithUnreadableFilesRejoinsOnceAMajorityRuns(t *testing.T) {
 // newTest returns the configuration and the program of the simulation.
 func newTest(t *testing.T) (simtest.Config, func(*testing.T, *simtest.Cluster)) {
 	ca := newAuthority(t)
+	sites := new(rareSites)
+	t.Cleanup(func() { sites.report(t) })
 	configure := func(cfg *server.Config) {
 		etcdsim.EnablePort(cfg)
 		paths := certs.Paths{CA: ca.CAPath(), Cert: ca.CertPath(cfg.Name), Key: ca.KeyPath(cfg.Name)}
@@ -87,6 +89,7 @@ func newTest(t *testing.T) (simtest.Config, func(*testing.T, *simtest.Cluster)) 
 		cfg.HistoryAge = faultTime / 2
 		cfg.DiskTimeout = 3 * leasePeriod
 		shrinkLimits(cfg)
+		sites.enable(cfg)
 	}
 	cfg := simtest.Config{Lease: leasePeriod, Linearizable: true, Configure: configure, Functions: functions,
 		Timeout: 10 * time.Minute}
@@ -94,11 +97,13 @@ func newTest(t *testing.T) (simtest.Config, func(*testing.T, *simtest.Cluster)) 
 	t.Cleanup(func() { tally.check(t) })
 	return cfg, func(t *testing.T, c *simtest.Cluster) {
 		cryptotest.SetGlobalRandom(t, c.Seed())
-		(&world{t: t, c: c, host: (*host.Cluster)(c), ca: ca, errors: tally}).run()
+		w := &world{t: t, c: c, host: (*host.Cluster)(c), ca: ca, errors: tally}
+		sites.begin(w)
+		w.run()
 	}
 }
 
-// shrinkLimits makes some limits so small that the workload reaches them. The value 0 selects the default.
+// shrinkLimits makes some settings so small that the workload reaches them. The value 0 selects the default.
 func shrinkLimits(cfg *server.Config) {
 	oneOf := func(values ...int) int {
 		var random [1]byte
@@ -106,9 +111,6 @@ func shrinkLimits(cfg *server.Config) {
 		return values[int(random[0])%len(values)]
 	}
 	l := &cfg.Limits
-	l.PageKeys = oneOf(0, 1, 2, 5)
-	l.WatchRoundBytes = oneOf(0, 1, 1<<10, 4<<10)
-	l.FragmentBytes = oneOf(0, 1, 100)
 	l.ChangeFeedBytes = oneOf(0, 4<<10, 64<<10)
 	l.ConnRequests = oneOf(0, 1, 3)
 	l.ConnBytes = oneOf(0, 0, 1<<10)
