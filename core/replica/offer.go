@@ -7,7 +7,7 @@ import (
 
 // These constants estimate the cost of catching up, measured in bytes of log replay.
 const (
-	// minSkippedBytes is the default amount of log replay that a snapshot must save to be
+	// minSkippedBytes is the amount of log replay that a snapshot must save to be
 	// worthwhile. It corresponds to about one second of replay. Snapshots have a cost, because
 	// installing one discards the peer's log and the change feed that its watchers use.
 	minSkippedBytes = 32 << 20

@@ -213,7 +213,7 @@ func (m *Meter) Expect(n int64) bool {
 // large step makes a scan long, because reads of huge values would otherwise take all turns of the short scans.
 func (m *Meter) scanKind(work int64) admission.Resource {
 	switch {
-	case work > admission.ShortScanWork:
+	case work > m.workLimit(admission.ShortScanWork):
 		return admission.LongScans
 	case work > m.workLimit(admission.FreeWork):
 		return admission.ShortScans
@@ -222,8 +222,9 @@ func (m *Meter) scanKind(work int64) admission.Resource {
 	}
 }
 
+// workLimit returns usual, which must be a multiple of admission.FreeWork. A simulation may scale all such limits down.
 func (m *Meter) workLimit(usual int64) int64 {
-	return rare.Limit(m.account.gate.Rare, rare.ScanWork, usual)
+	return usual / admission.FreeWork * rare.Limit[int64](m.account.gate.Rare, rare.ScanWork, admission.FreeWork)
 }
 
 // beginScan turns the read into a scan of the given kind, or returns errNeedsTurn.
@@ -239,6 +240,9 @@ func (m *Meter) beginScan(kind admission.Resource) error {
 
 // yield charges the recent work, and lets other scans and the rest of the node run.
 func (m *Meter) yield() error {
+	if m.scan == nil {
+		panic("guard: a read yields before it has become a scan")
+	}
 	if err := m.ctx.Err(); err != nil {
 		return err
 	}

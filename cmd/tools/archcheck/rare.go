@@ -38,4 +38,4 @@ func checkRareHook(s *source) (all []finding) {
 }
 
 // rareSets holds the names in sim/internal/config from which a hook can be made.
-var rareSets = map[string]bool{"RareSet": true, "DrawRare": true}
+var rareSets = map[string]bool{"RareSet": true, "DrawRare": true, "ParseRare": true}

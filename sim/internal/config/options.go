@@ -9,6 +9,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
+	"github.com/openvstorage/arakoon-go/core/rare"
 )
 
 // Options holds the parameters of one run. Together with the seed, they determine the run
@@ -573,7 +574,10 @@ var Fields = append([]field{
 	intField("stable-for", 0, 20, func(o *Options) *int { return &o.StableFor }),
 	{Name: "rare", Values: "set of [rare sites](#rare-sites)",
 		Print: func(o *Options) string { return o.Rare.String() },
-		Parse: parseRare},
+		Parse: func(o *Options, s string) (err error) {
+			o.Rare, err = ParseRare(s, rare.FirstOfPorts)
+			return err
+		}},
 	boolField("no-spec", func(o *Options) *bool { return &o.NoSpec }),
 	boolField("observable", func(o *Options) *bool { return &o.Observable }),
 }, rateFields()...)

@@ -33,19 +33,19 @@ func (r RareSet) String() string {
 	return strings.Join(names, "+")
 }
 
-func parseRare(o *Options, text string) error {
-	o.Rare = 0
+// ParseRare is the inverse of [RareSet.String]. It accepts only the sites before end.
+func ParseRare(text string, end rare.Site) (set RareSet, err error) {
 	if text == "none" {
-		return nil
+		return 0, nil
 	}
 	for name := range strings.SplitSeq(text, "+") {
-		site := slices.IndexFunc(rare.Sites[:rare.FirstOfPorts], func(d rare.Description) bool { return d.Name == name })
+		site := slices.IndexFunc(rare.Sites[:end], func(d rare.Description) bool { return d.Name == name })
 		if site < 0 {
-			return fmt.Errorf("sim: option rare: %q is not one of %s", name, RareSet(1<<rare.FirstOfPorts-1))
+			return 0, fmt.Errorf("sim: option rare: %q is not one of %s", name, RareSet(1)<<end-1)
 		}
-		o.Rare = o.Rare.With(rare.Site(site))
+		set = set.With(rare.Site(site))
 	}
-	return nil
+	return set, nil
 }
 
 // DrawRare returns about a quarter, a half or three quarters of the sites before end. Each site has its own

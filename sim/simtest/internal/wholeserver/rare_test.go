@@ -2,6 +2,7 @@ package wholeserver
 
 import (
 	"encoding/binary"
+	"flag"
 	"sync/atomic"
 	"testing"
 
@@ -14,6 +15,17 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/simtest/etcdsim"
 	"github.com/openvstorage/arakoon-go/sim/simtest/internal/host"
 )
+
+// selectedSites is nil unless the flag -rare replaces the random subsets.
+var selectedSites *config.RareSet
+
+func init() {
+	flag.Func("rare", "enable exactly these rare `sites`, joined by +, or none", func(text string) error {
+		set, err := config.ParseRare(text, rare.SiteEnd)
+		selectedSites = &set
+		return err
+	})
+}
 
 // rareSites enables a random subset of the sites of package rare in each seed. The seeds of a test run one
 // after the other.
@@ -31,6 +43,9 @@ func (r *rareSites) enable(cfg *server.Config) {
 	cfg.Environment.Rand(random[:])
 	seed := binary.LittleEndian.Uint64(random[:])
 	set := config.DrawRare(seed, rare.SiteEnd)
+	if selectedSites != nil {
+		set = *selectedSites
+	}
 	r.current.Store(uint64(set))
 	r.enabled.Or(uint64(set))
 	cfg.Environment.Rare = set.Hook(seed, cfg.Name, func(site rare.Site) bool {
