@@ -220,6 +220,7 @@ func (p *proposer) propose(now core.Time) {
 	p.queue.admitWaiting(now)
 	for len(p.queue.requests) > 0 && p.mayPropose() && !p.r.leaderTasks.HoldsUpdates() {
 		k, bytes := p.queue.batch(p.r.limit(rare.BatchUpdates, core.MaxBatchUpdates), p.r.log.StepBytes(core.MaxBatchBytes))
+		assert(k > 0, "a batch includes the first update")
 		stamp := p.r.clock.logTime(now)
 		size := core.BatchBytes(k, bytes)
 		runs := forwardedRuns(p.queue.requests[:k])

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/openvstorage/arakoon-go/core/rare"
 )
 
 // pureTrees lists the directory trees whose code runs inside the deterministic simulator. The

@@ -340,6 +340,9 @@ func (ls *leases) expire(now core.Time) (refs []mvcc.LeaseRef) {
 	var keys, bytes int64
 	for e := ls.overdue.Next(skip); e != nil && len(refs) < ls.perStep(maxLeasesPerBatch); e = ls.overdue.Next(skip) {
 		l := e.Value.(*lease)
+		if l.deadline > now {
+			panic("lessor: a lease waits for its turn to expire although its deadline has not passed")
+		}
 		keys += l.Keys
 		bytes += l.Bytes
 		if len(refs) > 0 && (keys > maxExpiringKeys || bytes > maxExpiringBytes) {

@@ -19,6 +19,7 @@
 //	presets.go       presets that target one subsystem
 //	focused.go       short runs with a single kind of fault
 //	mixture.go       the workloads and limits that a run takes from other presets
+//	rare.go          the sets of rare sites, and their hooks
 //	shares.go        the focused runs that accompany each seed of a sweep
 //	members.go       membership changes
 //	disasters.go     runs in which a majority is rolled back or lost
