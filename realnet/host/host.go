@@ -85,7 +85,9 @@ type Host struct {
 // Close.
 func New(r *replica.Replica, cfg Config) *Host {
 	mail := newMailbox(cfg.MaxCalls, cfg.MaxMessageBytes)
-	return &Host{cfg: cfg, mail: mail, workers: startWorkers(mail.putFinished), replica: r, timerAt: core.Never}
+	h := &Host{cfg: cfg, mail: mail, workers: startWorkers(mail.putFinished), replica: r, timerAt: core.Never}
+	h.lastIteration.Store(int64(cfg.Clock())) // the loop would otherwise seem stalled since the machine has booted
+	return h
 }
 
 // Submit queues either all of the calls or none of them. It returns replica.ErrBusy if they do not
@@ -123,8 +125,8 @@ func (h *Host) AddPeer(name string) <-chan struct{} {
 	return done
 }
 
-// LastIteration returns the time at which the latest iteration began. A Host that is not stuck
-// iterates at least every IdleInterval.
+// LastIteration returns the time at which the latest iteration began, or before the first one, the time of New.
+// A Host that is not stuck iterates at least every IdleInterval.
 func (h *Host) LastIteration() core.Time { return core.Time(h.lastIteration.Load()) }
 
 // JobTimes returns the durations of the jobs of each kind, including those that are running.

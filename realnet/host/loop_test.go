@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"runtime"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -70,6 +71,11 @@ func TestLoop_ReadsTheClockAfterTheDrain(t *testing.T) {
 	require.Equal(t, 1, iterations, "one sample per drain")
 	require.Zero(t, waiting, "the clock was read while an input still waited")
 	require.Greater(t, sampled, put)
+}
+
+func TestLoop_DoesNotSeemStalledBeforeItsFirstIteration(t *testing.T) {
+	const uptime = core.Time(time.Hour)
+	require.Equal(t, uptime, newSingleHost(t, func() core.Time { return uptime }).LastIteration())
 }
 
 func TestLoop_ASingleNodeBecomesMasterWithoutAnyInput(t *testing.T) {
