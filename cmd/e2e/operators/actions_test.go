@@ -415,6 +415,7 @@ func (s *site) convert(...*machine) error {
 	}
 	s.stop(running...)
 	s.running = s.Server
+	s.ledger.noteConversion()
 	for _, m := range running {
 		s.start(m)
 	}

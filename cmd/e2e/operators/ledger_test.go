@@ -221,6 +221,15 @@ func (l *ledger) noteVote(dir string) {
 	}
 }
 
+// noteConversion records that all members but one must get their votes again, which they do as they copy its data.
+func (l *ledger) noteConversion() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, d := range l.disks {
+		d.established = false
+	}
+}
+
 // replace records that an action has replaced the contents of a directory, and excuses the updates that this may lose.
 func (l *ledger) replace(dir string, with *disk) {
 	l.mu.Lock()

@@ -3,6 +3,7 @@
 package operators
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"os/exec"
@@ -242,12 +243,19 @@ func (s *site) copyDir(from, to string) {
 func (s *site) noteIsolation() {
 	for _, m := range s.filter((*machine).isRunning) {
 		calls := func(other *machine) bool {
-			return other != m && other.member && other.isReachable() && s.ledger.hasHistory(other.started.dir)
+			return other != m && other.member && other.isReachable() && s.ledger.hasHistory(other.started.dir) && !s.prepares(other)
 		}
 		if m.started.others == "" && (!m.isReachable() || m.started.port != m.usual.port || len(s.filter(calls)) == 0) {
 			s.ledger.noteUnreachable(m.started.dir)
 		}
 	}
+}
+
+// prepares reports whether m is still checking etcd's data before a conversion. It calls no member until then.
+func (s *site) prepares(m *machine) bool {
+	log, _ := os.ReadFile(filepath.Join(s.dir, m.id+".log"))
+	converts := s.hasRunEtcd && s.running == s.Arakoon
+	return converts && !bytes.Contains(log, []byte("waiting until all members")) && !bytes.Contains(log, []byte(`"node started"`))
 }
 
 // await waits for a condition, and reports whether it holds before the deadline.
