@@ -62,18 +62,19 @@ func TestFocusedRunsComeWithEachSeed(t *testing.T) {
 	require.False(t, config.IsFocused(7))
 }
 
-// Every preset runs in every shard of a sweep, but the expensive ones run less often.
+// Every preset runs in every shard of a sweep, but the expensive and the quiet ones run less often.
 func TestSweepsRunEveryFocusedPreset(t *testing.T) {
 	runs := map[string]int{}
 	for seed := uint64(8); seed <= 8*400; seed += 8 {
-		all := config.RunsOf(seed)
+		all := config.RunsOf(seed, false)
 		require.Equal(t, seed, all[0])
 		for _, focused := range all[1:] {
 			runs[config.PresetOf(focused)]++
-			require.Equal(t, []uint64{focused}, config.RunsOf(focused))
+			require.Equal(t, []uint64{focused}, config.RunsOf(focused, false))
 		}
 	}
 	require.Len(t, runs, len(config.FocusedPresets))
 	require.Equal(t, 400, runs["bare disks"])
 	require.InDelta(t, 100, runs["bare owners"], 30)
+	require.InDelta(t, 100, runs["bare locks"], 30)
 }

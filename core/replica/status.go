@@ -183,6 +183,9 @@ const persistentFailures = 3
 // Failing reports whether the attempts to fetch a snapshot keep failing.
 func (s *InstallStatus) Failing() bool { return s.Failures >= persistentFailures }
 
+// Node returns the state of the consensus protocol, which is cheaper to query than Status. The caller must not call its Step.
+func (r *Replica) Node() *core.Node { return r.node }
+
 // Status returns the current status of the Replica.
 func (r *Replica) Status(now core.Time) Status {
 	n := r.node

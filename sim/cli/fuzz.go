@@ -295,7 +295,7 @@ func (h *fuzzer) take(ctx context.Context) (seed uint64, twice, ok bool) {
 		if !ok {
 			return 0, false, false
 		}
-		h.pending = config.RunsOf(seed)
+		h.pending = config.RunsOf(seed, h.profile.isFixed(seed))
 		h.rerun = h.taken%h.rerunEvery == 0
 		h.taken++
 	}
@@ -319,6 +319,9 @@ func (h *fuzzer) addResult(a *seedResult, twice bool) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.tally.add(a, twice)
+	if h.profile.isFixed(a.Seed) {
+		h.FixedRecoveries.add(a.Recoveries)
+	}
 	if h.hashFile != "" {
 		h.hashes = append(h.hashes, hashLine(a))
 	}

@@ -79,7 +79,7 @@ func TestFuzzCountsFaultsAndRunsSeedsTwice(t *testing.T) {
 	}
 	focused := 0
 	for seed := range uint64(seeds) {
-		focused += len(config.RunsOf(seed+1)) - 1
+		focused += len(config.RunsOf(seed+1, false)) - 1
 	}
 	counts := fmt.Sprintf("seeds=%d focused=%d twice=%d", seeds, focused, twice)
 	hashFile := filepath.Join(t.TempDir(), "hashes")
@@ -90,7 +90,7 @@ func TestFuzzCountsFaultsAndRunsSeedsTwice(t *testing.T) {
 	require.NoError(t, err)
 	header, runs, _ := strings.Cut(string(hashes), "\n")
 	require.Equal(t, `# fuzz --profile smoke --options "" --shard "" --from 1 --seeds `+fmt.Sprint(seeds), header)
-	require.Regexp(t, `^ +1 hash=\w{16} disks=\w{16}\n( +\d+ hash=\w{16} disks=\w{16}\n){17,}$`, runs)
+	require.Regexp(t, `^ +1 hash=\w{16} disks=\w{16}\n( +\d+ hash=\w{16} disks=\w{16}\n){10,}$`, runs)
 	require.Regexp(t, `^fuzz profile=smoke `+counts+` events=\d+ virtual=\d+\.\d+s failures=0 uncovered=skipped `, lastLine(out))
 	require.Equal(t, 8, strings.Count(out, "\n"), "a short passing run prints eight lines")
 	require.Regexp(t, `\nsearches for a linearization: .*[1-9]`, out)

@@ -147,6 +147,7 @@ func (m *mergedSummary) add(r *shardReport) {
 	m.Focused += r.Focused
 	m.Twice += r.Twice
 	m.Stats.Add(r.Stats)
+	m.mergeReach(&r.reach)
 	m.Searches += r.Searches
 	m.Undecided += r.Undecided
 	for name, count := range r.Faults {

@@ -115,6 +115,7 @@ func TestMergeAddsUpTheShards(t *testing.T) {
 		require.Equal(t, "No failures in 30 runs and 510 short focused runs.\n"+
 			"Coverage targets skipped: all, because they need at least 400 seeds and 30 ran\n"+
 			"searches for a linearization: total=0 undecided=0\n"+
+			"lease periods until recovery: total=0 median=0 p99=0 max=0\ndistinct combinations of unusual conditions on a node: 0\n"+
 			"broken guarantees: safety=0 liveness=0\nmissed expectations: performance=0\n"+
 			"merge profile=soak commit="+commit()+
 			" shards=3/3 seeds=30 focused=510 twice=3 events=3000 virtual=4.500s failures=0 groups=0 uncovered=skipped errors=0\n", out)

@@ -30,6 +30,8 @@ type profile struct {
 	// These rates assume long runs.
 	marks  bool
 	events uint64 // minimum median number of events per seed
+	// unbudgeted selects config.SwarmWithoutBudget.
+	unbudgeted bool
 }
 
 var profiles = []profile{
@@ -41,7 +43,7 @@ var profiles = []profile{
 		limit: 5 * time.Minute, targetsFrom: 400, classes: 1500, marks: true, events: 20_000},
 	// soak runs for hours.
 	{name: "soak", duration: time.Hour, rerunEvery: 100, stretch: 40,
-		limit: 20 * time.Minute, targetsFrom: 400, classes: 600, marks: true, events: 20_000},
+		limit: 20 * time.Minute, targetsFrom: 400, classes: 600, marks: true, events: 20_000, unbudgeted: true},
 }
 
 func profileOf(name string) (*profile, error) {
@@ -61,11 +63,17 @@ func profileNames() string {
 	return strings.Join(names, ", ")
 }
 
+// isFixed reports whether a seed is one of the fixed seeds, or one of their focused runs.
+func (p *profile) isFixed(seed uint64) bool { return seed-config.SameFocus(seed, 0) <= p.fixed }
+
 // optionsOf returns the options for a seed under this profile, with the user's overrides in changes
 // applied. It multiplies the length of the run by p.stretch, unless the seed selects a short run
 // with a single kind of fault.
 func (p *profile) optionsOf(seed uint64, changes string) (config.Options, error) {
 	o := config.Swarm(seed)
+	if p.unbudgeted {
+		o = config.SwarmWithoutBudget(seed)
+	}
 	if !config.IsFocused(seed) {
 		o = o.Stretched(p.stretch)
 	}

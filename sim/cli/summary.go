@@ -28,6 +28,8 @@ func (h *fuzzer) progress() string {
 	switch left := h.queue.left; {
 	case h.duration > 0:
 		line += fmt.Sprintf(", ETA %v", max(h.duration-wall, 0).Round(time.Second))
+	case h.cpuLimit > 0:
+		line += fmt.Sprintf(", %v of CPU time left", max(h.cpuLimit-h.cost.busy, 0).Round(time.Second))
 	case h.seeds > 0:
 		line += fmt.Sprintf(", ETA %v", (time.Duration(float64(wall) * float64(left) / float64(h.seeds))).Round(time.Second))
 	}
@@ -58,6 +60,7 @@ type sweepResults struct {
 	Substantial substantialSeeds  `json:"seeds_with"`
 	targetResults
 	searchCounts // includes the focused runs
+	reach
 
 	Exceptions exception.Runs `json:"runs_per_exception"` // includes the focused runs
 
@@ -118,6 +121,7 @@ func (s *sweepResults) printChecks(out io.Writer) {
 		fmt.Fprintf(out, " %s=%d", e.Name, s.Exceptions[e.Name])
 	}
 	fmt.Fprintf(out, "\nsearches for a linearization: total=%d undecided=%d\n", s.Searches, s.Undecided)
+	s.printReach(out)
 	if s.IgnoredRuns > 0 {
 		fmt.Fprintf(out, "runs in which an ignored check has failed: %d\n", s.IgnoredRuns)
 	}
@@ -173,6 +177,7 @@ func (h *fuzzer) summary(interrupted bool) *summary {
 	}
 	s.Exceptions = h.exceptions
 	s.searchCounts = h.searchCounts
+	s.reach = h.reach
 	for _, f := range config.Faults() {
 		s.Faults[f.String()] = h.faults[f]
 	}

@@ -30,6 +30,7 @@ type tally struct {
 	ignoredRuns  uint64         // runs in which an ignored check has failed, including the focused runs
 	exceptions   exception.Runs // includes the focused runs
 	searchCounts                // includes the focused runs
+	reach
 
 	// These slices hold one value per seed, for computing medians.
 	events, elections, powerLosses []uint64
@@ -50,6 +51,8 @@ type failedSeed struct {
 // add records the result of one run. twice specifies whether the seed was run a second time.
 func (t *tally) add(a *seedResult, twice bool) {
 	t.cost.add(a)
+	t.Recoveries.add(a.Recoveries)
+	t.addCombinations(a.Combinations)
 	t.Searches += a.Stats.Searches
 	t.Undecided += a.Stats.Undecided
 	t.exceptions = t.exceptions.With(a.Exceptions)

@@ -56,6 +56,9 @@ func (s *sweepResults) checkTargets(p *profile, skipBecause string, required boo
 	default:
 		s.Targets = append(s.faultTargets(), s.seedTargets(p)...)
 	}
+	if skipBecause == "" && s.Options == "" {
+		s.Targets = append(s.Targets, s.recoveryTargets()...)
+	}
 	for _, t := range s.Targets {
 		if t.Got < t.Want {
 			s.Misses = append(s.Misses, fmt.Sprintf("%s: %d, want at least %d (%s)", t.Name, t.Got, t.Want, t.Meaning))

@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/signal"
 	"runtime"
-	"runtime/debug"
 	"slices"
 	"syscall"
 	"time"
@@ -50,6 +49,9 @@ type seedResult struct {
 	Virtual   int64              `json:"virtual"`  // simulated time in nanoseconds
 	Busy      time.Duration      `json:"cpu_time"` // CPU time used by the run, in nanoseconds
 
+	Recoveries   []float64 `json:"recoveries,omitempty"`   // see cluster.Result
+	Combinations []uint64  `json:"combinations,omitempty"` // see cluster.Result
+
 	Exceptions   exception.Uses `json:"exceptions,omitempty"`
 	FirstIgnored string         `json:"ignored,omitempty"` // see cluster.Result
 	Later        bool           `json:"later,omitempty"`   // another check has failed before Failure
@@ -69,16 +71,21 @@ func (a *seedResult) result() *cluster.Result {
 		Faults: a.Faults, Virtual: a.Virtual}
 }
 
-// workerGC is the garbage collection target percentage (GOGC) for processes that run simulations.
+// workerGC is the garbage collection target percentage (GOGC) for commands that run simulations in goroutines.
 // It is high because runs are short and almost all of their allocations become garbage.
 const workerGC = 800
 
-// useOneCore restricts this process to one core and sets its garbage collection target. Collecting
+// ballast makes a worker collect its garbage only every 64 MiB, without multiplying the heap of a large run. It is
+// never written, so it occupies no memory.
+var ballast []byte
+
+// useOneCore restricts this process to one core, and makes it collect garbage rarely. Collecting
 // garbage concurrently on cores that other workers need would increase the CPU time per run by
 // about a fifth.
 func useOneCore() {
 	runtime.GOMAXPROCS(1)
-	debug.SetGCPercent(workerGC)
+	ballast = make([]byte, 64<<20)
+	useHugePages(2 * len(ballast))
 }
 
 func workerCommand() *cobra.Command {
@@ -96,8 +103,6 @@ func workerCommand() *cobra.Command {
 			// A signal to the process group must not look like a crash of the run. The parent stops its workers.
 			signal.Ignore(os.Interrupt, syscall.SIGTERM)
 			useOneCore()
-			// With workerGC alone, garbage would exceed the limit after a run that keeps 500 MiB alive.
-			debug.SetMemoryLimit(memoryLimit / 2)
 			watchMemory(memoryLimit, func() {
 				fmt.Fprintln(os.Stderr, tooLarge)
 				os.Exit(exitSafety)
@@ -142,7 +147,7 @@ func runTask(t seedTask, p *profile, options string) *seedResult {
 	r := w.Run()
 	a := &seedResult{Seed: t.Seed, Failure: r.Failure, Hash: r.Hash, Disks: r.Disks, Decisions: len(r.Decisions),
 		Stats: r.Stats, Faults: r.Faults, Marks: r.Marks, Virtual: r.Virtual, Busy: cpuTime() - start,
-		Exceptions: r.Exceptions, FirstIgnored: r.FirstIgnored}
+		Exceptions: r.Exceptions, FirstIgnored: r.FirstIgnored, Recoveries: r.Recoveries, Combinations: r.Combinations}
 	if k := slices.IndexFunc(r.Also, func(f cluster.Failure) bool { return f.Check == t.Check }); k >= 0 {
 		a.Failure = &r.Also[k]
 		a.Later = true

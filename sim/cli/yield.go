@@ -95,6 +95,7 @@ func (h *fuzzer) measureYield(cmd *cobra.Command, bugs []string) error {
 				runs[0].after.Round(time.Second), runs[0].run, runs[0].Failure.Check)
 		}
 	}
+	h.printReach(out)
 	fmt.Fprintf(out, "yield injected=%d found=%d unrelated=%d seeds=%d runs=%d cpu_seconds=%.0f\n",
 		len(bugs), len(finds), unrelated, h.seeds, h.seeds+h.focused, h.cost.busy.Seconds())
 	if unrelated > 0 {

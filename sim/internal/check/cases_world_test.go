@@ -175,22 +175,13 @@ var livenessCases = []oracle.Case{
 		s.RunUntil(s.Now + s.Lease(200))
 		return s.Found()
 	}},
-	{Flaw: "nothing commits in time, though the old master would soon have given up", Run: func(flawed bool) *oracle.Violation {
+	{Flaw: "nothing commits in time", Run: func(flawed bool) *oracle.Violation {
 		s := newStage(stage.Options(3))
 		s.Boot()
 		s.Heal()
 		l := checkerOf(s.World).liveness
-		l.Deadline = s.Now - 1
-		l.Obstructed = obstructs(false, oracle.Pick(flawed, time.Second, 2*time.Second), time.Second)
+		l.Deadline = s.Now - oracle.Pick[int64](flawed, 1, 0)
 		l.Probe()
-		return s.Found()
-	}},
-	{Flaw: "nothing commits in time, though nobody misled the cluster", Run: func(flawed bool) *oracle.Violation {
-		s := newStage(stage.Options(3))
-		s.Boot()
-		s.Heal()
-		checkerOf(s.World).liveness.Deadline, checkerOf(s.World).liveness.Obstructed = s.Now-1, !flawed
-		checkerOf(s.World).liveness.Probe()
 		return s.Found()
 	}},
 	{Flaw: "a cluster at rest is told to stop, and doesn't", Run: func(flawed bool) *oracle.Violation {
@@ -221,7 +212,7 @@ var idleCases = []oracle.Case{
 	}},
 	{Flaw: "nodes go on writing to their logs", Run: func(flawed bool) *oracle.Violation { return checkIdleSyncs(oracle.Pick[uint64](flawed, 7, 6), 6) }},
 	{Flaw: "nodes go on sending messages", Run: func(flawed bool) *oracle.Violation {
-		return checkIdleMessages(oracle.Pick[uint64](flawed, 101, 100), 100)
+		return checkIdleMessages(0, 1, oracle.Pick[uint64](flawed, 101, 100), 100)
 	}},
 	{Flaw: "a master is driven out again and again", Run: func(flawed bool) *oracle.Violation {
 		s := newStage(stage.Options(3))

@@ -26,13 +26,14 @@ type node struct {
 	checker *Checker
 
 	// These fields start from zero in each process.
-	snapshots   snapshotState
-	maintenance maintenanceState
-	reads       readState
-	branch      branchState
-	service     serviceState
-	start       startState
-	size        sizeState
+	logMustRestart bool // a snapshot was installed since the last log sync
+	jobFinished    bool // the current iteration has received the result of a job
+	maintenance    maintenanceState
+	reads          readState
+	branch         branchState
+	service        serviceState
+	start          startState
+	size           sizeState
 
 	// These fields outlive a process.
 	higherPromiseAt int64 // last simulated time at which the promise exceeded the master's ballot
@@ -58,7 +59,7 @@ func Install(w *cluster.World) *Checker {
 	}
 	w.Checks = c
 	w.Live = c.liveness
-	w.Ignores = ignoredBy(&w.Opts)
+	w.Ignores = ignoredBy(w)
 	return c
 }
 

@@ -60,7 +60,7 @@
 //	jobs.go                         jobs that must not run together
 //	retention.go                    limits on the log that a node keeps
 //	maintenance.go                  limits on background work
-//	transfer.go, transfer_rules.go  the progress of snapshot transfers
+//	reminder.go                     the detection of a rolled-back disk
 //	liveness.go                     the final phase, in which the cluster must recover
 //	liveness_idle.go                its check for election and message storms
 //	liveness_members.go             its check of the membership

@@ -24,15 +24,20 @@ func (c *Checker) SlotBegins() {
 // checkPeriodically runs in each fault slot and at each probe of the liveness check.
 func (c *Checker) checkPeriodically() {
 	for _, n := range c.nodes {
-		c.w.Report(n.checkOverdue())
-		if n.IsRunning() {
-			s := n.Replica.Status(n.ClockFn())
-			c.w.Report(n.checkBounds(&s))
-			c.w.Report(checkAppliedIndex(n.Seat, s.Applied, s.Commit))
-		}
-		n.noteRepair()
-		c.w.Report(n.checkStop())
+		n.checkPeriodically()
 	}
+}
+
+// checkPeriodically also runs after each job of an unusual node, whose state rarely lasts until the next slot.
+func (n *node) checkPeriodically() {
+	n.W.Report(n.checkOverdue())
+	if n.IsRunning() {
+		s := n.Status()
+		n.W.Report(n.checkBounds(&s))
+		n.W.Report(checkAppliedIndex(n.Seat, s.Applied, s.Commit))
+	}
+	n.noteRepair()
+	n.W.Report(n.checkStop())
 }
 
 // AfterEvent implements cluster.Observer.
@@ -113,7 +118,7 @@ func (c *Checker) StrangerStepped(s *cluster.StrangerState) {
 func (c *Checker) Exiting(of *cluster.Node) {
 	n := c.node(of)
 	n.dropUnsyncedReminder()
-	n.snapshots = snapshotState{}
+	n.logMustRestart = false
 	n.maintenance = maintenanceState{}
 	n.reads = readState{}
 	n.branch = branchState{}
@@ -149,12 +154,15 @@ func (c *Checker) BeforeInput(of *cluster.Node, in *cluster.Input) {
 		}
 		n.noteBranchOf(&in.Env)
 		n.noteService()
-		n.beforeMessage(n.ClockFn(), &in.Env)
+		if m, ok := in.Env.Msg.(*core.Identity); ok {
+			c.w.Report(n.checkReminder(n.ClockFn(), &in.Env, m))
+		}
 	case cluster.InUpdate:
 		if in.Req.AnyNode {
 			n.bounds.forwardedAt = c.w.Now
 		}
 	case cluster.InFinish:
+		n.jobFinished = true
 		if k := in.Job.Job.Kind; n.IsMaster && (k == replica.JobApply || k == replica.JobCheckpoint) {
 			n.storeResultAt = c.w.Now
 		}
@@ -164,18 +172,9 @@ func (c *Checker) BeforeInput(of *cluster.Node, in *cluster.Input) {
 
 // AfterInput implements cluster.LoopObserver.
 func (c *Checker) AfterInput(n *cluster.Node, in *cluster.Input) {
-	switch in.Kind {
-	case cluster.InMessage:
+	if in.Kind == cluster.InMessage {
 		c.node(n).checkStoppedByProof()
 		c.w.Report(c.node(n).checkStoppedBy(&in.Env))
-		c.node(n).afterMessage(n.ClockFn(), &in.Env)
-	case cluster.InFinish:
-		// A read may have found entries missing from the log, which makes the node wait for a snapshot.
-		if in.Job.Job.Kind == replica.JobRead {
-			needless := checkSnapshotNeeded(n.Seat, n.Replica.Status(n.ClockFn()))
-			c.w.ReportUnless(needless, exception.RepairTransfer, n.Damaged || n.Diverged)
-		}
-	default: // no check depends on other inputs
 	}
 }
 
@@ -198,7 +197,6 @@ func (c *Checker) Traced(of *cluster.Node, e *core.Event) {
 	case core.ActMaster:
 		n.Truth.Members.BecameMaster(n.Seat, e.Commit)
 		n.noteForwardsToSelf()
-		n.snapshots.wasMaster = true
 	case core.ActStepDown:
 		if n.IsMaster {
 			n.responses.masterUntil = c.w.Now
@@ -222,10 +220,7 @@ func (c *Checker) Flushed(of *cluster.Node, inputs []cluster.Input, out *replica
 func (c *Checker) Emitting(n *cluster.Node, out *replica.Output) {
 	if out.Fatal != nil {
 		c.w.Report(checkNoWritesAfterFatal(n.Seat, out.Jobs))
-		return
 	}
-	c.w.Report(c.node(n).checkIgnoredOffer(n.ClockFn()))
-	c.w.Report(c.node(n).checkSnapshotRequests(n.ClockFn(), out))
 }
 
 // Sent implements cluster.LoopObserver.
@@ -233,6 +228,9 @@ func (c *Checker) Sent(of *cluster.Node, env *core.Envelope) {
 	n := c.node(of)
 	n.checkMessage(env)
 	n.noteLogRead(env)
+	if int(env.To) < len(c.nodes) {
+		c.liveness.quiescence.sent[n.Seat][env.To]++
+	}
 }
 
 // JobIssued implements cluster.LoopObserver.
@@ -251,7 +249,14 @@ func (c *Checker) FlushedAgain(n *cluster.Node, wake core.Time, again *replica.O
 }
 
 // Sleeping implements cluster.LoopObserver.
-func (c *Checker) Sleeping(n *cluster.Node) { c.w.Report(c.node(n).checkRejectsPromptly(n.ClockFn())) }
+func (c *Checker) Sleeping(of *cluster.Node) {
+	n := c.node(of)
+	c.w.Report(n.checkRejectsPromptly(n.ClockFn()))
+	if n.jobFinished && n.Unusual() {
+		n.checkPeriodically()
+	}
+	n.jobFinished = false
+}
 
 // JobCompleted implements cluster.StorageObserver.
 func (c *Checker) JobCompleted(of *cluster.Node, r *cluster.RunningJob) {
@@ -313,7 +318,7 @@ func (c *Checker) Installed(of *cluster.Node, i core.Instance) {
 		return
 	}
 	n.archiving.installedThrough = max(n.archiving.installedThrough, i)
-	n.snapshots.logMustRestart = i > 0 // an empty snapshot leaves the log unchanged
+	n.logMustRestart = i > 0 // an empty snapshot leaves the log unchanged
 	c.w.Report(checkLogReleased(n.Seat, n.Replica.Status(n.ClockFn())))
 	n.checkRecovered("its snapshot")
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/core/tlog"
 	"github.com/openvstorage/arakoon-go/kvstore/archive"
@@ -195,48 +194,6 @@ func TestLostLog_DoesNotApplyIfTheNewLogBeginsAtTheOlderCheckpoint(t *testing.T)
 	require.False(t, followerAfterLostLog(false).OlderCheckpointLacksLog())
 }
 
-func TestIgnoredOffer_IsAcceptedOnlyFromAFormerMasterThatExits(t *testing.T) {
-	ignored := oracle.Violated("liveness", "the offered snapshot was ignored")
-
-	t.Run("former master that exits", func(t *testing.T) {
-		s := newStage(stage.Options(3))
-		master := inspect(s.Boot())
-		s.WriteMany(3)
-		s.Wait(5)
-		s.CutOff(master.Node) // the master waits in vain for a successor
-		master.MayStop = true
-		master.Disk.FailSyncAs(1, simdisk.SyncKeeps, func(simdisk.Op) bool { return false })
-		s.SendAdmin(master.Node, cluster.CheckpointNow, nil)
-		require.True(t, s.Until("the resignation", 50, func() bool { return !master.IsMaster }))
-
-		status := master.Replica.Status(master.ClockFn())
-		offer := &core.SnapshotOffer{Instance: status.Applied + 100}
-		require.NotNil(t, checkOfferAccepted(master.Seat, offer, &status, &status), "the status gives no reason")
-		master.noteOffer(master.ClockFn(), ignored)
-		require.True(t, s.Until("the exit", 100, func() bool { return !master.IsRunning() }))
-		s.Wait(200)
-		require.Nil(t, s.Found())
-	})
-	t.Run("former master that keeps running", func(t *testing.T) {
-		s := newStage(stage.Options(3))
-		master := inspect(s.Boot())
-		master.MayStop = true // a pending fault is not enough
-		s.CutOff(master.Node)
-		require.True(t, s.Until("the resignation", 200, func() bool { return !master.IsMaster }))
-
-		master.noteOffer(master.ClockFn(), ignored)
-		require.Nil(t, s.Found())
-		s.Wait(200)
-		require.Equal(t, ignored, s.Found())
-	})
-	t.Run("follower", func(t *testing.T) {
-		s := newStage(stage.Options(3))
-		follower := inspect(s.Others(s.Boot())[0])
-		follower.noteOffer(follower.ClockFn(), ignored)
-		require.Equal(t, ignored, follower.checkIgnoredOffer(follower.ClockFn()), "it must exit in the same iteration")
-	})
-}
-
 func TestMaxQueued_ExceedsTheWaitingRequestsOnlyAfterAForwardedUpdate(t *testing.T) {
 	for _, forwarded := range []bool{false, true} {
 		n := inspect(newStage(stage.Options(1)).Boot())
@@ -411,8 +368,30 @@ var exceptionCases = []oracle.ExceptionCase{
 	onStage(exception.OverBudget, "a lagging node reports no reason", "should report why", 1,
 		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
 			s.Budget.Exceeded = true
+			m.SetDamaged(true)
+			s.Crash(m.Node)
 			m.checker.liveness.acked = true
 			m.checker.liveness.expired("n1 is down", oracle.Pick(within, "", "n2 reports no reason"))
+			return nil
+		}),
+	onStage(exception.OverBudget, "no node reports a loss", "did not recover", 1,
+		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
+			s.Budget.Exceeded = true
+			m.SetDamaged(true)
+			if within {
+				s.Crash(m.Node)
+			}
+			m.checker.liveness.expired("no update was committed", "")
+			return nil
+		}),
+	onStage(exception.DivergedMajority, "the diverged master keeps serving", "still serves", 2,
+		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
+			s.Wait(10)
+			m.Diverged = true // no digest shows this, as if the nodes had ignored the mismatch
+			if within {
+				s.Crash(s.Others(m.Node)[0])
+			}
+			m.checker.liveness.expired("the states differ", "")
 			return nil
 		}),
 	{Exception: exception.ArchiveGap, Limit: "another voter is intact", Message: "should have kept it",
@@ -474,41 +453,11 @@ var exceptionCases = []oracle.ExceptionCase{
 			n.Diverged = within
 			return checkChosenKept(n)
 		}),
-	onStage(exception.FaultyPeer, "the extension has expired", "did not recover", 3,
-		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
-			s.Heal()
-			l := m.checker.liveness
-			l.Deadline = s.Now - 1
-			l.Obstructed = true
-			l.Probe()
-			s.Now += recoveryTime(s.World) + oracle.Pick[int64](within, 0, 1)
-			l.Probe()
-			return nil
-		}),
 	onStage(exception.FaultyPeer, "there are more campaigns than it explains", "election campaigns", 5,
 		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
 			s.Nodes[0].Excluded = true
 			s.Nodes[1].Excluded = true
 			return m.checker.liveness.checkCampaigns(idleCampaigns+campaignsPerFaultyMaster+oracle.Pick[uint64](within, 0, 1), 0)
-		}),
-	onStage(exception.RepairTransfer, "the node repairs no file", "right after a failed", 3,
-		func(_ *stage.Stage, m *node, within bool) *oracle.Violation {
-			var st replica.Status
-			st.Repair.Store.Damage = oracle.Pick(within, "checksum mismatch", "")
-			m.snapshots.source.From = 1
-			m.snapshots.source.TransferEnded(0, &st)
-			return m.checkFetch(1, &st)
-		}),
-	onStage(exception.RepairTransfer, "the damage has been repaired", "right after a failed", 3,
-		func(_ *stage.Stage, m *node, within bool) *oracle.Violation {
-			m.SetDamaged(true)
-			m.SetDamaged(within)
-			return checkRepeatedFetch(m)
-		}),
-	onStage(exception.RepairTransfer, "the corrupt disk is that of the source", "right after a failed", 3,
-		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
-			oracle.Pick(within, m.Node, s.Others(m.Node)[0]).SetDamaged(true)
-			return checkRepeatedFetch(m)
 		}),
 	onStage(exception.BusyQueue, "the update is starved", "has not responded", 1,
 		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
@@ -556,15 +505,6 @@ func justArrived(n *node) *cluster.Request {
 	r := &cluster.Request{Taken: n.W.Now}
 	r.Arrived = n.ClockFn()
 	return r
-}
-
-// checkRepeatedFetch checks a Fetch to the peer whose transfer has just failed, by a node that reports no repair.
-func checkRepeatedFetch(n *node) *oracle.Violation {
-	var st replica.Status
-	source := stage.Of(n.W).Others(n.Node)[0].Seat
-	n.snapshots.source.From = source
-	n.snapshots.source.TransferEnded(0, &st)
-	return n.checkFetch(source, &st)
 }
 
 // waitInQueue checks an update that has waited beyond its deadline, while the master has applied the given
@@ -676,13 +616,7 @@ func TestExceptions_AnEstimateExcusesOnlyIfItIsOldAndAClockIsWrong(t *testing.T)
 	}
 }
 
-func TestLeaseTickMessages_AllowTwoEntriesPerSecond(t *testing.T) {
-	w := newStage(stage.Options(3)).World
-	require.Zero(t, leaseTickMessages(w, int64(time.Second), 0))
-	require.Equal(t, leaseTickMessages(w, int64(time.Second), 4), leaseTickMessages(w, int64(time.Second), 1000))
-}
-
-// A marked copy of a diverged store does not end the run. A cluster of three may then wait for an operator, but
+// A copy of a diverged store ends the run only if every voter has one. A cluster of three may then wait for an operator, but
 // a cluster of five must repair both stores.
 func TestExceptions_ADivergedSnapshotIsExcusedOnlyWithoutACorrectQuorum(t *testing.T) {
 	for _, nodes := range []int{3, 5} {
@@ -691,12 +625,11 @@ func TestExceptions_ADivergedSnapshotIsExcusedOnlyWithoutACorrectQuorum(t *testi
 		s.WriteMany(5)
 		s.Wait(10)
 		followers[0].Diverged = true
-		followers[1].InheritDivergence(true)
+		followers[1].InheritDivergence()
 		require.True(t, followers[1].Diverged)
 		require.False(t, s.Done)
 		require.Equal(t, nodes == 3, s.DisputeUndecidable())
-		s.Opts.OldVersion = 1
-		followers[1].InheritDivergence(false)
+		s.Nodes[s.Truth.Leases.Holder].InheritDivergence()
 		require.Equal(t, nodes == 3, s.Done)
 		require.Equal(t, nodes == 3, s.Exceptions[exception.DivergedMajority.Name] > 0)
 	}

@@ -3,7 +3,7 @@ package check
 import (
 	"slices"
 
-	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 )
 
 // Most observable checks compare the responses with the chosen values. That comparison means nothing once two values
@@ -14,12 +14,16 @@ var (
 	independentOfLog = []string{"linearizable", "liveness", "expectation", "no-panic"}
 )
 
-// ignoredBy returns the value of cluster.World.Ignores for a run with the given options.
-func ignoredBy(o *config.Options) func(check string) bool {
+// ignoredBy returns the value of cluster.World.Ignores for w.
+func ignoredBy(w *cluster.World) func(check string) bool {
+	o := &w.Opts
 	invalidLog := false
 	return func(check string) bool {
 		if !o.Observable {
 			return o.NoSpec && check == "spec-step"
+		}
+		if Named(check).Internal() {
+			w.AimAtOffender()
 		}
 		invalidLog = invalidLog || slices.Contains(invalidateLog, check)
 		return !Named(check).Observable || invalidLog && !slices.Contains(independentOfLog, check)

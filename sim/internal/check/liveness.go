@@ -4,18 +4,14 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
-	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
-	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
-	"github.com/openvstorage/arakoon-go/sim/internal/simnet"
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 	"github.com/openvstorage/arakoon-go/sim/internal/workload"
 )
@@ -24,23 +20,11 @@ import (
 // and all nodes must converge to the same state within a bounded time. Otherwise the run fails with
 // a list of the unmet conditions.
 type liveness struct {
-	W        *cluster.World
-	checker  *Checker
-	from     int64 // simulated time at which the last fault ended
-	Deadline int64 // simulated time by which the cluster must recover
-	extended bool  // the deadline has already been extended
-	// backlog is the greatest length of a master's queue before the first extension for it, and afterwards the
-	// length at the latest such extension.
-	backlog     int
-	draining    bool // the deadline has been extended for the master's queue
-	undecidable bool // at the previous probe, the digests could not show which store is correct
-	// excusedFrom is the time after which the extension of the deadline is only due to a faulty peer.
-	excusedFrom int64
-	Obstructed  bool // a permanently faulty or diverged node has delayed recovery
-	// lagBackoff is the longest observed time for which a permanently faulty master may refuse to
-	// step down while its followers lag.
-	lagBackoff     time.Duration
-	leaseTTL       time.Duration    // longest TTL of a client lease that existed after the last fault
+	W              *cluster.World
+	checker        *Checker
+	from           int64            // simulated time at which the last fault ended
+	Deadline       int64            // simulated time by which the cluster must recover
+	recovered      bool             // the time of this recovery has been recorded
 	marker         *cluster.Request // latest update that tests whether the cluster can commit
 	acked          bool             // such an update was acknowledged
 	Campaigns      uint64           // election campaigns in the whole run, except for those in lossyCampaigns
@@ -55,18 +39,13 @@ type liveness struct {
 	Stopping int64 // start of the final shutdown, or 0 if it has not begun
 }
 
-// livenessBound is the number of lease periods after the last fault within which the cluster must
-// recover. It allows for the wait before a restarted node may vote, the expiry of an old lease
-// grant, two periods for a master to step down, and elections that need a second round.
-const livenessBound = 8
+// livenessBound is the number of lease periods after the last fault within which the cluster must recover. It is
+// far more than a recovery needs, so that this check does not have to know how a cluster recovers. A change that only
+// slows recovery down is detected by the distribution of the times (see cluster.Result.Recoveries) and by scenarios.
+const livenessBound = 100
 
-// recoveryTime returns livenessBound in nanoseconds, adjusted for a disk timeout that exceeds the
-// lease period. Two waits of that length depend on the disk timeout: the timeout of a client whose
-// request was lost, and the two disk timeouts each for a master to step down and for followers to
-// report that they lag. They run concurrently.
-func recoveryTime(w *cluster.World) int64 {
-	return livenessBound*longestPeriod(w) + cluster.ClientTimeouts*(longestDiskTimeout(w)-longestPeriod(w))
-}
+// recoveryTime returns livenessBound in nanoseconds.
+func recoveryTime(w *cluster.World) int64 { return livenessBound * longestPeriod(w) }
 
 // Begin implements cluster.Liveness.
 func (l *liveness) Begin() {
@@ -82,12 +61,10 @@ func (l *liveness) Restart() {
 	if l.W.Healed {
 		l.acked = false
 		l.marker = nil
-		l.extended = false
 		l.quiescence = quiescence{}
 		l.archive = archiveCatchUp{}
 		l.sizesDue = 0
 		l.changes = 0
-		l.draining = false
 		l.changedAt = l.W.Truth.Log.LastChange()
 		l.Deadline = max(l.Deadline, l.W.Now+recoveryTime(l.W))
 	}
@@ -104,31 +81,6 @@ func (l *liveness) SiteWaived() {
 // ExpectsIdle implements cluster.Liveness.
 func (l *liveness) ExpectsIdle() bool { return l.quiescence.since != 0 }
 
-// extendDeadline extends the deadline if recovery is legitimately slow, for example because a node
-// is still catching up or a permanently faulty node is obstructing the others. It reports whether
-// it did so. The deadline is extended at most once.
-func (l *liveness) extendDeadline() bool {
-	more := catchUpTime(&l.W.Opts, l.applyLag())
-	// A node regains its vote only after the master has led for two lease periods and has compared
-	// their checkpoints.
-	if l.unsettled() != nil || l.W.Disaster.Active() {
-		more += recoveryTime(l.W)
-	}
-	// The last master may have restarted the client leases just now. It extends them by 2% and may
-	// have a slow clock. Committing their expiry takes at most another lease period.
-	if ttl := int64(l.leaseTTL); ttl > 0 {
-		more += choice.MulDiv(ttl+ttl/50, slowestClockPPM(l.W), choice.Million) + longestPeriod(l.W)
-	}
-	obstruction := l.obstruction()
-	if l.extended || more+obstruction == 0 {
-		return false
-	}
-	l.excusedFrom = l.W.Now + more
-	l.Deadline = l.excusedFrom + obstruction
-	l.extended = true
-	return true
-}
-
 // queued returns the number of updates that wait in the queues of the required nodes.
 func (l *liveness) queued() (all int) {
 	for _, n := range l.required() {
@@ -139,42 +91,9 @@ func (l *liveness) queued() (all int) {
 	return all
 }
 
-// awaitsBacklog extends the deadline while the master works off the updates that its clients have abandoned. That
-// queue must have become shorter before each extension.
-func (l *liveness) awaitsBacklog() bool {
-	queued := l.queued()
-	if queued == 0 || queued >= l.backlog {
-		return false
-	}
-	l.backlog = queued
-	l.draining = true
-	l.Deadline = l.W.Now + recoveryTime(l.W)
-	return true
-}
-
-// observeDispute starts the time for recovery again when a dispute between digests becomes decidable.
-func (l *liveness) observeDispute() {
-	undecidable := l.W.DisputeUndecidable()
-	if l.undecidable && !undecidable {
-		l.Deadline = max(l.Deadline, l.W.Now+recoveryTime(l.W))
-	}
-	l.undecidable = undecidable
-}
-
 // stoppedByDispute reports whether n serves no requests because of a dispute that only an operator can decide.
 func (n *node) stoppedByDispute() bool {
 	return n.W.DisputeUndecidable() && n.IsRunning() && n.Status().Verdict == core.VerdictUnverified
-}
-
-// obstruction returns the time by which a permanently faulty or diverged node may delay recovery.
-func (l *liveness) obstruction() (more int64) {
-	if l.Obstructed {
-		more += recoveryTime(l.W)
-	}
-	if l.lagBackoff > 0 {
-		more += int64(l.lagBackoff) + recoveryTime(l.W)
-	}
-	return more
 }
 
 // noteCampaign counts an election campaign. A node that cannot read its disk may start, campaign and stop
@@ -185,73 +104,6 @@ func (l *liveness) noteCampaign(n *node) {
 	} else {
 		l.Campaigns++
 	}
-}
-
-// observeExcluded records whether a permanently faulty or diverged node is delaying recovery. Such
-// a node can do so in two ways. As a snapshot source, it keeps the receiver from contacting other
-// peers. As master, it prevents an election for as long as its heartbeats reach a quorum.
-func (l *liveness) observeExcluded() {
-	// Divergence is detected only at the next checkpoint, which cannot start until the current one
-	// has finished. The repair may then end just before the deadline.
-	l.Obstructed = l.Obstructed || l.W.Budget.Diverged() != 0
-	for _, n := range l.required() {
-		from := l.W.Nodes[n.snapshots.source.From]
-		l.Obstructed = l.Obstructed || (from.Excluded || from.Diverged) && n.Up && n.Replica.Status(n.Clk.At(l.W.Now)).Install.Running
-	}
-	for _, n := range l.W.Nodes {
-		if n.Excluded && n.Leads() {
-			s := n.Replica.Status(n.Clk.At(l.W.Now))
-			l.Obstructed = l.Obstructed || obstructs(n.Lossy(), s.StallTimeout, n.DiskTimeout())
-			l.lagBackoff = max(l.lagBackoff, s.LagBackoff)
-		}
-	}
-}
-
-// obstructs reports whether a permanently faulty master may delay recovery beyond the usual bound.
-// That is the case if its links lose messages, or if failed elections have increased its stall
-// timeout to more than the disk timeout (see core/DESIGN.md, item 18).
-func obstructs(lossy bool, stallTimeout, diskTimeout time.Duration) bool {
-	return lossy || stallTimeout > diskTimeout
-}
-
-// applyLag returns the difference between the highest and the lowest applied index among the
-// running nodes that are not excluded.
-func (l *liveness) applyLag() int64 {
-	top, last := core.Instance(0), ^core.Instance(0)
-	for _, n := range l.W.Nodes {
-		if n.Up && n.Machine != nil && !n.Excluded {
-			top = max(top, n.Machine.Applied())
-			last = min(last, n.Machine.Applied())
-		}
-	}
-	return int64(top - min(top, last))
-}
-
-// catchUpTime returns the extra time, in nanoseconds, that a node may need to catch up on the given
-// number of entries.
-func catchUpTime(o *config.Options, entries int64) (more int64) {
-	more = freezes(o, entries) * int64(o.Lease) / 4 // one checkpoint per full memtable, on the slowest disk
-	// Small segments are read in small pieces, so each entry may need its own request, disk read
-	// and response.
-	if o.Segment > 0 {
-		more += entries * 3 * int64(o.Lease) / simnet.HealedDelay
-	}
-	if o.Batch > 0 && o.Batch <= 300 { // each entry may be written and synced separately
-		more += entries * choice.SyncTimes(o.Sync, o.Lease).Mean()
-	}
-	return more
-}
-
-// freezes estimates how many times the given number of entries fills a memtable.
-func freezes(o *config.Options, entries int64) (n int64) {
-	if o.FreezeEntries > 0 {
-		n = entries / int64(o.FreezeEntries)
-	}
-	// Assume that every second entry comes from the bulk workload and has about 5,000 bytes.
-	if o.FreezeBytes > 0 && o.Bulk > 0 {
-		n = max(n, min(entries, entries*5_000/int64(o.FreezeBytes))/2)
-	}
-	return n
 }
 
 // Probe implements cluster.Liveness. It runs four times per lease period, and waits first for the
@@ -269,19 +121,14 @@ func (l *liveness) Probe() {
 		return
 	}
 	w.Disaster.Assist()
-	l.observeExcluded()
-	l.observeDispute()
-	if !l.draining {
-		l.backlog = max(l.backlog, l.queued())
-	}
-	l.leaseTTL = max(l.leaseTTL, w.Truth.ClientLeases.LongestTTL())
 	missing := l.missing()
 	stalled := l.silentlyStalled()
 	if l.acked && missing == "" && stalled == "" && l.idle() && !l.hasOldJobs() && w.Now > w.Net.LateUntil {
+		if !l.recovered {
+			l.recovered = true
+			w.Recoveries = append(w.Recoveries, float64(w.Now-l.from)/float64(longestPeriod(w)))
+		}
 		if l.awaitsArchive() || l.awaitsSizes() {
-			// Both waits have their own deadline. Meanwhile, the archiver keeps proposing entries, and a
-			// measurement may find damage.
-			l.Deadline = max(l.Deadline, w.Now+recoveryTime(w))
 			l.W.ScheduleProbe()
 			return
 		}
@@ -291,11 +138,10 @@ func (l *liveness) Probe() {
 		l.W.ScheduleProbe()
 		return
 	}
-	if w.Now > l.Deadline && !l.awaitsBacklog() && !l.extendDeadline() {
+	if w.Now > l.Deadline {
 		l.expired(missing, stalled)
 		return
 	}
-	w.Exceptions.Waive(exception.FaultyPeer, l.extended && w.Now >= l.excusedFrom && l.Deadline > l.excusedFrom)
 	w.Assist()
 	l.submitMarker()
 	l.W.ScheduleProbe()
@@ -319,6 +165,7 @@ func (l *liveness) pollQuiescence() {
 	l.checkIdleNodes()
 	l.W.TraceCluster(trace.World, -1, "the cluster is idle")
 	if l.W.InQuietPeriod && l.W.Failure == nil {
+		l.checker.archive.restoreAll()
 		*l = liveness{W: l.W, checker: l.checker, Campaigns: l.Campaigns}
 		l.W.EndQuietPeriod()
 		return
@@ -520,25 +367,53 @@ func (l *liveness) silentlyStalled() string {
 }
 
 // expired ends a run in which the cluster has not converged by the deadline. The run fails, unless
-// the faults destroyed more data than the cluster can repair. Even then, a node that lags behind a
-// working cluster must report why. The run also passes if only an operator can identify a diverged store.
+// the faults destroyed more data than the cluster can repair, or only an operator can identify a diverged store.
+// The nodes must then behave as the reason for that exception describes.
 func (l *liveness) expired(missing, stalled string) {
 	w := l.W
 	switch {
 	case w.Exceptions.Waive(exception.DivergedMajority, w.DisputeUndecidable()):
+		w.Report(l.checkDisputeStopsMaster())
 		w.TraceCluster(trace.World, -1, "the run ends, because the digests cannot show which store is correct")
 		w.Done = true
-	case !w.Budget.Exceeded && missing != "":
-		w.FailAndEnd("liveness", "the cluster did not recover within %d lease periods after the last fault: %s",
-			livenessBound, missing)
-	case l.acked && stalled != "":
+	case l.acked && stalled != "" && (missing == "" || w.Budget.Exceeded):
 		w.FailAndEnd("response-in-time", "a node that still lags %d lease periods after the last fault should report why: %s",
 			livenessBound, stalled)
-	case !w.Exceptions.Waive(exception.OverBudget, w.Budget.Exceeded):
-		w.FailAndEnd("liveness", "some clients are still waiting for a response %d lease periods after the last fault",
-			livenessBound)
-	default:
+	case w.Exceptions.Waive(exception.OverBudget, w.Budget.Exceeded && slices.ContainsFunc(l.checker.nodes, (*node).reportsLoss)):
 		w.TraceCluster(trace.World, -1, "the cluster cannot recover and reports this correctly")
 		w.Done = true
+	case missing != "":
+		w.FailAndEnd("liveness", "the cluster did not recover within %d lease periods after the last fault: %s",
+			livenessBound, missing)
+	default:
+		w.FailAndEnd("liveness", "some clients are still waiting for a response %d lease periods after the last fault",
+			livenessBound)
 	}
+}
+
+// checkDisputeStopsMaster checks that a master does not keep serving although a voter that it reaches has another state.
+func (l *liveness) checkDisputeStopsMaster() *oracle.Violation {
+	for _, master := range l.required() {
+		if !master.Leads() || master.Status().Verdict != core.VerdictNone {
+			continue
+		}
+		for _, n := range l.required() {
+			caughtUp := n.IsRunning() && n.Machine.Applied() == master.Machine.Applied() && !n.Status().Rebuilding
+			if caughtUp && n.Vote() == core.VoteCounts && n.Diverged != master.Diverged {
+				return oracle.Violated("same-state", "n%d still serves as master, although the voter n%d has another state "+
+					"and no majority can decide between them", master.Seat, n.Seat)
+			}
+		}
+	}
+	return nil
+}
+
+// reportsLoss reports whether the node shows an operator that it has lost data. A node that is down has reported an
+// error when it exited.
+func (n *node) reportsLoss() bool {
+	if !n.IsRunning() {
+		return n.LacksData()
+	}
+	s := n.Status()
+	return s.Vote.Lost() || s.Role == core.RoleBlank || s.Repair.Damaged() || s.Rebuilding
 }

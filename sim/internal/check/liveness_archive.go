@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 )
@@ -15,31 +14,26 @@ import (
 
 // archiveCatchUp holds the state of the archive's part of the liveness check.
 type archiveCatchUp struct {
-	since    int64         // simulated time at which the cluster had recovered
-	deadline int64         // 0 until the cluster has recovered
-	through  core.Instance // instance that the archive must reach
-	awaited  bool          // the archive had not caught up at the last probe
-	at       int64         // simulated time at which it did, or 0
+	since   int64         // simulated time at which the cluster had recovered, or 0
+	through core.Instance // instance that the archive must reach
+	awaited bool          // the archive had not caught up at the last probe
+	at      int64         // simulated time at which it did, or 0
 }
 
-// archiveBound is the number of lease periods in which the archive must catch up, in addition to the
-// time for reading the entries and for giving up on a node that is down.
-const archiveBound = 20
-
 // awaitsArchive is called once the cluster has recovered. It ends the outages of the destination, and
-// progressReports whether the archive has yet to catch up.
+// reports whether the archive has yet to catch up. Those outages are the last fault, so they set the deadline.
 func (l *liveness) awaitsArchive() bool {
 	w := l.W
 	d := w.Destination
 	c := &l.archive
-	if w.Opts.Archive == 0 || c.deadline != 0 && !c.awaited {
+	if w.Opts.Archive == 0 || c.since != 0 && !c.awaited {
 		return false
 	}
-	if c.deadline == 0 {
+	if c.since == 0 {
 		d.EndOutages()
 		c.since = w.Now
 		c.through = w.Truth.Serving.Acknowledged
-		c.deadline = max(w.Now, d.LateUntil) + archiveBound*longestDiskTimeout(w) + int64(c.through)*int64(w.Opts.Lease)/20
+		l.Deadline = max(w.Now, d.LateUntil) + recoveryTime(w)
 	}
 	if h := l.checker.archive.Newest(); h != nil {
 		w.Disaster.ReclaimArchive(h.Cluster)
@@ -49,7 +43,7 @@ func (l *liveness) awaitsArchive() bool {
 		w.TraceCluster(trace.World, -1, "the archive has caught up")
 		c.at = w.Now
 	}
-	if lacks != "" && w.Now > c.deadline {
+	if lacks != "" && w.Now > l.Deadline {
 		w.FailAndEnd("liveness", "the archive did not catch up with instance %d: %s", c.through, lacks)
 	}
 	c.awaited = lacks != "" || w.Now < c.since+adminBound && slices.ContainsFunc(l.required(), (*node).hasAdminRequest)
@@ -105,14 +99,4 @@ func (l *liveness) archiveNeedsFrom() core.Instance {
 		return 0
 	}
 	return c.through
-}
-
-// archiveMessages returns the number of messages that continuous backup may add within took nanoseconds
-// on an idle cluster that has chosen the given number of entries. The master announces its hold once per
-// second, and each of its timestamps takes two rounds of messages.
-func archiveMessages(w *cluster.World, took int64, entries core.Instance) uint64 {
-	if w.Opts.Archive == 0 {
-		return 0
-	}
-	return (2 + uint64(took/int64(time.Second)) + 4*uint64(entries)) * uint64(len(w.Nodes)-1)
 }

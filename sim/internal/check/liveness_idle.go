@@ -1,11 +1,10 @@
 package check
 
 import (
-	"time"
-
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
@@ -14,12 +13,11 @@ import (
 // recovered cluster without client load is observed for a few lease periods, during which it must
 // hold almost no elections and send little besides heartbeats.
 type quiescence struct {
-	since          int64         // start of the observation, or 0 if the cluster has not recovered
-	campaigns      uint64        // total number of election campaigns when the observation began
-	lossyCampaigns uint64        // value of liveness.lossyCampaigns when the observation began
-	messages       uint64        // total number of messages sent when the observation began
-	starts         uint64        // total number of process starts when the observation began
-	chosen         core.Instance // last instance that was chosen when the observation began
+	since          int64  // start of the observation, or 0 if the cluster has not recovered
+	campaigns      uint64 // total number of election campaigns when the observation began
+	lossyCampaigns uint64 // value of liveness.lossyCampaigns when the observation began
+	// sent counts the messages on each link since then, by sender and receiver.
+	sent [config.MaxNodes][config.MaxNodes]uint64
 
 	// secondHalf is true once half of the observation time has passed. Log syncs are counted only
 	// from then on, when outstanding writes have completed. The remaining fields are recorded at
@@ -58,8 +56,7 @@ const (
 	// electSyncs is the number of log syncs allowed on each node per election campaign. They
 	// persist the promise and the new master's proposals.
 	electSyncs = 3
-	// idleMessages is the number of messages allowed per node in addition to twice the expected
-	// heartbeats. It covers partly reachable nodes and responses to delayed messages.
+	// idleMessages is the number of messages allowed per link and lease period. Heartbeats take five of them.
 	idleMessages = 40
 )
 
@@ -68,8 +65,7 @@ func (l *liveness) beginQuiescence() {
 	for _, n := range l.checker.nodes {
 		n.retention.dirtySince = 0 // an earlier observation has not seen the checkpoints since
 	}
-	l.quiescence = quiescence{since: l.W.Now, campaigns: l.Campaigns, lossyCampaigns: l.lossyCampaigns,
-		messages: l.W.Stats.Messages, starts: processStarts(l.W), chosen: l.W.Truth.Log.Prefix}
+	l.quiescence = quiescence{since: l.W.Now, campaigns: l.Campaigns, lossyCampaigns: l.lossyCampaigns}
 }
 
 // checkQuiescence reports whether the idle cluster has been observed for long enough. If so, it
@@ -90,15 +86,12 @@ func (l *liveness) checkQuiescence() bool {
 	}
 	w.Report(checkIdleSyncs(l.syncs()-c.syncs, uint64(len(l.required()))*c.MaxSyncs(w.Truth.Log.Prefix, l.Campaigns)))
 	w.Report(l.checkCampaigns(l.Campaigns-c.campaigns, l.lossyCampaigns-c.lossyCampaigns))
-	// Allow extra messages for each process start. A starting process asks every peer for its own
-	// earlier acknowledgements, and a node with a damaged disk may restart repeatedly.
-	begun := (processStarts(w) - c.starts) * 2 * uint64(len(w.Nodes)-1)
-	archiving := archiveMessages(w, took, w.Truth.Log.Prefix-c.chosen)
-	periodic := heartbeats(w, took)*2 + preVotes(w, took) + progressReports(w, took)
-	if w.Opts.LockContenders > 0 {
-		periodic += leaseTickMessages(w, took, w.Truth.Log.Prefix-c.chosen)
+	limit := idleMessages * uint64(took/shortestPeriod(w))
+	for from := range w.Nodes {
+		for to := range w.Nodes {
+			w.Report(checkIdleMessages(from, to, c.sent[from][to], limit))
+		}
 	}
-	w.Report(checkIdleMessages(w.Stats.Messages-c.messages, periodic+begun+archiving+idleMessages*uint64(len(w.Nodes))))
 	return true
 }
 
@@ -128,14 +121,6 @@ func (l *liveness) unpersisted(top core.Instance) uint64 {
 	return uint64(top - known)
 }
 
-// processStarts returns the total number of process starts on all nodes.
-func processStarts(w *cluster.World) (all uint64) {
-	for _, n := range w.Nodes {
-		all += uint64(n.Life)
-	}
-	return all
-}
-
 // syncs returns the total number of log syncs on the nodes that are required to recover.
 // Permanently faulty nodes are not counted, because they may still be catching up over a bad link.
 func (l *liveness) syncs() (all uint64) {
@@ -160,40 +145,6 @@ func maxIdleCampaigns(w *cluster.World) uint64 {
 		may *= uint64(max(1, longestPeriod(w)/(2*int64(w.Opts.Lease))))
 	}
 	return may
-}
-
-// heartbeats returns the number of heartbeats and heartbeat replies expected within took
-// nanoseconds.
-func heartbeats(w *cluster.World, took int64) uint64 {
-	rounds := 1 + took*5/shortestPeriod(w)
-	return uint64(rounds) * 2 * uint64(len(w.Nodes)-1)
-}
-
-// leaseTickMessages returns the number of messages for leases that outlast the run. Once a second, the master logs
-// the passing of time for them, and may then propose a checkpoint. chosen is the number of new entries.
-func leaseTickMessages(w *cluster.World, took int64, chosen core.Instance) uint64 {
-	entries := min(uint64(chosen), 2*uint64(1+took/int64(time.Second)))
-	return 4 * entries * uint64(len(w.Nodes)-1)
-}
-
-// preVotes returns the number of pre-vote messages that permanently faulty nodes are expected to
-// cause within took nanoseconds. A node that can send but not receive requests a pre-vote ten times
-// per lease period, and its peers respond.
-func preVotes(w *cluster.World, took int64) uint64 {
-	return uint64(1+took*10/shortestPeriod(w)) * 2 * uint64(excludedCount(w)*(len(w.Nodes)-1))
-}
-
-// progressReports returns the number of messages expected from and to non-voting nodes within took
-// nanoseconds. Five times per lease period, each such node reports its progress to all peers and
-// fetches entries from one. Every peer may respond, if only to point out that the message was
-// addressed to a different incarnation.
-func progressReports(w *cluster.World, took int64) (all uint64) {
-	for _, n := range w.Nodes {
-		if n.Up && (n.Vote() != core.VoteCounts || !n.Ledger.Votes()) {
-			all += uint64(1+took*5/shortestPeriod(w)) * 2 * uint64(len(w.Nodes))
-		}
-	}
-	return all
 }
 
 // excludedCount returns the number of nodes that stay faulty while the others must recover,
@@ -226,12 +177,12 @@ func checkIdleElections(campaigns, limit uint64) *oracle.Violation {
 	return nil
 }
 
-// checkIdleMessages checks that an idle cluster sent at most limit messages.
-func checkIdleMessages(messages, limit uint64) *oracle.Violation {
+// checkIdleMessages checks that a node of an idle cluster sent at most limit messages to a peer.
+func checkIdleMessages(from, to int, messages, limit uint64) *oracle.Violation {
 	if messages > limit {
 		return oracle.Violated("bounded-resources",
-			"an idle cluster sent %d messages in %d lease periods, but the limit is %d",
-			messages, idlePeriods, limit)
+			"in an idle cluster, n%d sent %d messages to n%d in %d lease periods, but the limit is %d",
+			from, messages, to, idlePeriods, limit)
 	}
 	return nil
 }

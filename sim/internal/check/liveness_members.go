@@ -75,16 +75,12 @@ func unsettledLearner(place *core.Member, joining string) string {
 	}
 }
 
-// followChanges restarts the recovery deadline and the idle observation after each change of
-// membership or protocol version. Changes are made one at a time, and each may have to wait for a
-// timeout on a replaced disk and for an election.
+// followChanges restarts the observation of an idle cluster after each change of membership or protocol version.
 func (l *liveness) followChanges() {
 	w := l.W
 	if at := w.Truth.Log.LastChange(); at != l.changedAt && l.changes < maxChanges {
 		l.changedAt = at
 		l.changes++
 		l.quiescence = quiescence{}
-		l.extended = false
-		l.Deadline = max(l.Deadline, w.Now+recoveryTime(w)+catchUpTime(&w.Opts, int64(w.Truth.Log.Delta)))
 	}
 }

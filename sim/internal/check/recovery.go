@@ -90,8 +90,8 @@ func (n *node) checkDurableBatches() (found *oracle.Violation) {
 	if err := n.Tap.Err; err != nil {
 		found = oracle.Violated("exact-recovery", "n%d: %v", n.Seat, err)
 	}
-	if n.snapshots.logMustRestart && len(n.Tap.Synced) > 0 {
-		n.snapshots.logMustRestart = false
+	if n.logMustRestart && len(n.Tap.Synced) > 0 {
+		n.logMustRestart = false
 		found = oracle.Earlier(found, oracle.CheckSegmentAfterSnapshot(n.Seat, n.Tap.Synced))
 	}
 	header := slices.IndexFunc(n.Tap.Synced, func(b oracle.Batch) bool { return b.Header })

@@ -12,6 +12,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
@@ -44,7 +45,7 @@ var cases = map[string][]oracle.Case{ // the cases are independent
 	"linearizable":      historyCases,
 	"connection-order":  orderCases,
 	"checkers-agree":    checkersAgreeCases,
-	"liveness":          slices.Concat(livenessCases, transferCases, joiningLivenessCases),
+	"liveness":          slices.Concat(livenessCases, stepDownCases, joiningLivenessCases),
 	"response-in-time":  refusalCases,
 	"exactly-once":      submissionCases,
 	"deterministic":     determinismCases,
@@ -115,11 +116,11 @@ func reported(t *testing.T) []string {
 }
 
 func TestIgnoredBy_DistrustsComparisonsWithAnInvalidLog(t *testing.T) {
-	require.False(t, ignoredBy(&config.Options{})("spec-step"))
-	require.True(t, ignoredBy(&config.Options{NoSpec: true})("spec-step"))
-	require.False(t, ignoredBy(&config.Options{NoSpec: true})("agreement"))
+	require.False(t, ignoredBy(&cluster.World{Opts: config.Options{}})("spec-step"))
+	require.True(t, ignoredBy(&cluster.World{Opts: config.Options{NoSpec: true}})("spec-step"))
+	require.False(t, ignoredBy(&cluster.World{Opts: config.Options{NoSpec: true}})("agreement"))
 
-	ignores := ignoredBy(&config.Options{Observable: true})
+	ignores := ignoredBy(&cluster.World{Opts: config.Options{Observable: true}})
 	require.True(t, ignores("same-state"))
 	require.False(t, ignores("mvcc-responses"))
 	require.True(t, ignores("commit-is-chosen"))

@@ -198,3 +198,17 @@ func (n *node) segments() []segmentInfo {
 	slices.SortFunc(all, func(a, b segmentInfo) int { return int(a.Number) - int(b.Number) })
 	return all
 }
+
+// checkLogReleased checks that a node that has installed a snapshot no longer retains its old log.
+// The log restarts after the snapshot, so the older entries cannot be served to any peer. A node in a
+// dispute about digests retains whatever log it has.
+func checkLogReleased(seat core.Seat, s replica.Status) *oracle.Violation {
+	free := min(s.Checkpoint, s.OlderCheckpoint) + 1
+	if s.LogHeldFrom != 0 { // the hold for the archive is the same on all nodes, whatever their logs contain
+		free = min(free, s.LogHeldFrom)
+	}
+	if s.Exports == 0 && s.Verdict != core.VerdictUnverified && s.LogNeededFrom < free {
+		return oracle.Violated("bounded-resources", "n%d installed the snapshot of instance %d but still retains its log from instance %d", seat, s.Checkpoint, s.LogNeededFrom)
+	}
+	return nil
+}

@@ -95,6 +95,7 @@ func (l *liveness) awaitsSizes() bool {
 	}
 	if l.sizesDue == 0 {
 		l.sizesDue = w.Now + int64(longestMeasurementPause) + recoveryTime(w)
+		l.Deadline = max(l.Deadline, l.sizesDue) // a measurement is the first to read some pages, and may find damage
 	}
 	if w.Now > l.sizesDue {
 		w.Report(outdated)
@@ -131,7 +132,7 @@ func (n *node) noteSize(inputs []cluster.Input, out *replica.Output) {
 		return
 	}
 	before := n.size.status
-	after := n.Status().Size
+	after := n.Replica.Size()
 	n.size.status = after
 	w.Coverage.HitIf(before.Exceeded && !after.Exceeded && after.Bytes > 0, cluster.MarkSizeCleared)
 	w.Coverage.HitIf(n.responses.installedAt == w.Now && before.Bytes > 0 && after.Bytes == 0, cluster.MarkSizeDiscarded)

@@ -60,8 +60,8 @@ func (n *node) checkRecovered(from string) {
 // checkSetting verifies that a process uses the membership and the datacentre exemptions that the
 // chosen entries specify.
 func (n *node) checkSetting(when string) {
-	s := n.Replica.Status(n.Clk.At(n.W.Now))
-	n.W.Report(n.Truth.Log.CheckSetting(fmt.Sprintf("n%d, %s,", n.Seat, when), s.Protocol.Setting, s.Commit))
+	state := n.Replica.Node()
+	n.W.Report(n.Truth.Log.CheckSetting(fmt.Sprintf("n%d, %s,", n.Seat, when), state.Setting(), state.Commit()))
 }
 
 // checkVersion fails the same-state check if an update was applied before all nodes supported the

@@ -18,7 +18,7 @@ type serviceState struct {
 
 func (n *node) noteService() {
 	if len(n.W.Truths) > 1 {
-		n.service.active = !n.Status().Ancestry.Obsolete
+		n.service.active = !n.Replica.Node().Obsolete()
 		n.service.serving = n.Replica.Reads().Leased(n.ClockFn)
 	}
 }

@@ -1,5 +1,7 @@
 package choice
 
+import "math/bits"
+
 // Million is the denominator of all probabilities, which are given in parts per million (ppm).
 const Million = 1_000_000
 
@@ -9,6 +11,8 @@ const Million = 1_000_000
 type Odds struct {
 	PPM      int
 	Outcomes int
+	// Favoured has the bit k set if the outcome k is favoured. Two thirds of the choices are then among these outcomes.
+	Favoured uint64
 }
 
 // Always returns the uniform distribution over 1 to n, which excludes the default choice 0.
@@ -45,6 +49,13 @@ func (r *Random) Choose(id Identity, odds Odds) int {
 	x := Mix(r.keys[id.Kind] + Mix(uint64(id.A)<<56|uint64(id.B)<<48|uint64(id.Msg)<<40|uint64(id.N)) + Golden*uint64(id.M))
 	if int(x>>32*1_000_000>>32) >= odds.PPM {
 		return 0
+	}
+	if odds.Favoured != 0 && x%3 != 0 {
+		rest := odds.Favoured
+		for range Mix(x) % uint64(bits.OnesCount64(rest)) {
+			rest &= rest - 1 // clears the lowest bit
+		}
+		return bits.TrailingZeros64(rest)
 	}
 	return 1 + int(Mix(x)>>32*uint64(odds.Outcomes)>>32)
 }

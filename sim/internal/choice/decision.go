@@ -99,7 +99,7 @@ const (
 	DecideCorruptFileHeader                          // which byte of a log file's header is corrupted, if any
 	DecideOldVersion                                 // whether a node starts with the previous binary
 	DecideInject                                     // whether a fault from Options.Rates affects a message
-	DecideMidChange                                  // which fault is injected at a step of a membership change
+	DecideAimed                                      // which fault is aimed at a moment of kind B on a node, if any
 	DecideUsers                                      // whether a client operation manages users
 	DecideLeasePeriod                                // whether a node restarts with the other lease period
 	DecideDisaster                                   // which disaster begins in a time slot, if any

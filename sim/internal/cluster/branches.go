@@ -142,8 +142,8 @@ func (n *Node) Position() core.Instance {
 	if !n.IsRunning() {
 		return max(n.Ledger.Hard.Commit, n.Ledger.InStore)
 	}
-	s := n.Replica.Status(n.ClockFn())
-	return max(s.Commit, s.Protocol.Setting.Instance)
+	state := n.Replica.Node()
+	return max(state.Commit(), state.Setting().Instance)
 }
 
 // fits reports whether the node belongs to branch t or could move to it.

@@ -17,8 +17,7 @@ type diskChangeState struct {
 	Unopened    bool // no process has started on the current disk yet
 	// Forgot is the promise and the last instance that the node held before its disk was last
 	// rolled back.
-	Forgot      core.Acknowledged
-	changeSteps uint32 // membership change steps that this node has taken
+	Forgot core.Acknowledged
 	// listed is the set of voters that were added to the node's configuration file after bootstrap.
 	listed        core.SeatSet
 	diskChangedAt core.Instance // last chosen instance when the disk was last replaced

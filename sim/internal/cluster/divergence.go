@@ -86,18 +86,14 @@ func (n *Node) noteExport(e core.Export) {
 	}
 }
 
-// InheritDivergence records that the node is about to replace its store with a diverged snapshot. marked
-// is true if the new store is marked as an unverified copy.
-//
-// The run ends if no voter has a correct store anymore. It also ends if an older protocol version may have
-// omitted the mark, and the diverged stores could therefore outvote the correct ones.
-func (n *Node) InheritDivergence(marked bool) {
+// InheritDivergence records that the node is about to replace its store with a diverged snapshot. The run ends if
+// no voter has a correct store anymore.
+func (n *Node) InheritDivergence() {
 	w := n.W
 	n.Diverged = true
 	n.hasDiverged = true
 	w.Line(trace.Disk, n.Id(), "diverges: installs the snapshot of a diverged store")
-	outvoted := !marked && w.Opts.OldVersion > 0 && !w.Budget.Recoverable(w.Budget.Unavailable(), n, LosesNothing)
-	if w.Exceptions.Waive(exception.DivergedMajority, outvoted || w.allVotersDiverged()) {
+	if w.Exceptions.Waive(exception.DivergedMajority, w.allVotersDiverged()) {
 		w.endWithTooFewCorrectStores()
 	}
 }

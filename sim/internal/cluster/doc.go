@@ -46,6 +46,7 @@
 // Faults:
 //
 //	nemesis.go, effect.go          fault scheduling, and the faults that were drawn but not applied
+//	aim.go                         faults that are aimed at unusual nodes and at single moments
 //	budget.go, impact.go           limits on data loss, so that a correct cluster always survives
 //	partition.go                   cutting and restoring links
 //	powerloss.go, diskfault.go     power losses, and disk faults such as failed syncs

@@ -80,7 +80,7 @@ func (n *Node) wasRemoved() bool {
 
 // Leads reports whether the node is running and reports that it is master.
 func (n *Node) Leads() bool {
-	return n.Up && n.Replica != nil && n.Replica.Status(n.Clk.At(n.W.Now)).Role == core.RoleMaster
+	return n.Up && n.Replica != nil && n.Replica.Node().Role() == core.RoleMaster
 }
 
 // Assist performs the recovery steps that require an operator, except for those after a disaster.

@@ -97,7 +97,7 @@ func (n *Node) slowdown(id choice.Identity) int64 {
 	if w.Healed {
 		return 0
 	}
-	c := w.Choose(id, choice.DecideSlowJob, choice.Odds{PPM: w.Opts.SlowJob, Outcomes: len(w.Durations.SlowJob)})
+	c := w.Choose(id, choice.DecideSlowJob, choice.Odds{PPM: n.stallPPM(id, w.Opts.SlowJob), Outcomes: len(w.Durations.SlowJob)})
 	if c == 0 {
 		return 0
 	}
@@ -108,7 +108,7 @@ func (n *Node) slowdown(id choice.Identity) int64 {
 // stall returns the extra delay injected into a job that syncs the disk.
 func (n *Node) stall(id choice.Identity) int64 {
 	w := n.W
-	c := w.Choose(id, choice.DecideStall, choice.Odds{PPM: w.Opts.Stall, Outcomes: len(w.Durations.Stall) - 1})
+	c := w.Choose(id, choice.DecideStall, choice.Odds{PPM: n.stallPPM(id, w.Opts.Stall), Outcomes: len(w.Durations.Stall) - 1})
 	if c > 0 {
 		w.Counts[config.FaultStall]++
 		w.Line(trace.Disk, n.Id(), "sync #%d stalls for %s", id.N, FormatTime(w.Durations.Stall[c]))

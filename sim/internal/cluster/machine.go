@@ -139,13 +139,6 @@ type watchedImport struct {
 	core.Import
 	n        *Node
 	diverged bool // the snapshot is that of a diverged store
-	marked   bool // the new store will be marked as an unverified copy
-}
-
-// SetUnverified implements core.Import.
-func (i *watchedImport) SetUnverified(unverified bool) {
-	i.marked = unverified
-	i.Import.SetUnverified(unverified)
 }
 
 // Finish implements core.Import.
@@ -153,7 +146,7 @@ func (i *watchedImport) Finish() error {
 	i.n.joinBranchOfSnapshot()
 	i.n.W.Checks.FinishingImport(i.n)
 	if i.diverged {
-		i.n.InheritDivergence(i.marked)
+		i.n.InheritDivergence()
 	}
 	return i.Import.Finish()
 }

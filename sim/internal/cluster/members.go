@@ -6,7 +6,6 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
-	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 )
@@ -228,47 +227,5 @@ func (n *Node) switchOn() {
 	if n.Off {
 		n.Off = false
 		n.W.Push(Event{At: n.W.Now, Kind: EvStart, Node: n.Id()})
-	}
-}
-
-// A change of voters completes within a few round trips, so randomly timed faults rarely hit one.
-// Some faults are therefore injected at the moment when a node proposes a change, learns that it is
-// chosen, or switches to the new voters.
-
-// midChange lists the fault classes that can be injected in the middle of a membership change.
-var midChange = []config.Fault{config.FaultIsolate, config.FaultIsolateInbound, config.FaultLink, config.FaultHalves, config.FaultPause,
-	config.FaultRestart, config.FaultPower, config.FaultPowerAll, config.FaultWipe}
-
-// MidChangeWords returns the names under which schedules record the choice of a fault during a
-// membership change.
-func MidChangeWords(*config.Options, choice.Identity) []string {
-	words := []string{""}
-	for _, f := range midChange {
-		words = append(words, f.String())
-	}
-	return words
-}
-
-// maybeFaultMidChange may inject a fault at the current step of a membership change. A partition
-// starts immediately, so that it drops the messages of the current event loop iteration. Other
-// faults are injected after the iteration.
-func (n *Node) maybeFaultMidChange() {
-	w := n.W
-	if w.Healed {
-		return
-	}
-	n.changeSteps++
-	c := w.Choose(choice.Identity{A: n.Id(), N: n.changeSteps}, choice.DecideMidChange, choice.Odds{PPM: w.Opts.Rates[config.FaultMidChange], Outcomes: len(midChange)})
-	if c == 0 {
-		return
-	}
-	w.Counts[config.FaultMidChange]++
-	f := midChange[c-1]
-	cause := choice.Identity{Kind: choice.DecideMidChange, A: n.Id(), N: n.changeSteps}
-	strike := func() { w.injectFor(cause, f, n, int64(w.Opts.Lease)*3/2) }
-	if f.Class().Family == config.FaultIsolate.Class().Family {
-		strike()
-	} else {
-		w.Later(0, strike)
 	}
 }

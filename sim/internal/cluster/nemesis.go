@@ -91,7 +91,7 @@ func (m *Nemesis) InjectSlotFault(f config.Fault, n uint32) {
 	}
 	who := w.targetOf(f, nil)
 	if who == nil {
-		who = w.Nodes[w.Choose(id, choice.DecideFaultTarget, choice.Always(len(w.Nodes)))%len(w.Nodes)]
+		who = w.Nodes[w.Choose(id, choice.DecideFaultTarget, w.targetOdds())%len(w.Nodes)]
 	}
 	span := w.Durations.Fault[0]
 	if !slices.Contains(instantaneous, f) {

@@ -337,6 +337,7 @@ func (n *Node) iterate() {
 	n.submitConnUpdates()
 	now := n.Clk.At(w.Now)
 	out := n.Replica.Flush(now)
+	n.noteUnusual()
 	w.Checks.Flushed(n, inputs, out)
 	clear(inputs)
 	n.spareInbox = inputs[:0]

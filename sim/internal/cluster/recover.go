@@ -393,7 +393,7 @@ func (n *Node) noteReplacement(env *core.Envelope) {
 
 // noteYield records that the message that the node has just handled has made it yield.
 func (n *Node) noteYield(env *core.Envelope) {
-	if !n.replaced && n.W.Disaster.struck && n.Status().Ancestry.Yielded {
+	if !n.replaced && n.W.Disaster.struck && n.Replica.Node().Obsolete() && n.Status().Ancestry.Yielded {
 		n.replaced = true
 		n.Truth.yieldedTo = n.W.BranchOfSender(env)
 		n.W.Coverage.Hit(MarkYielded)

@@ -42,6 +42,8 @@ type World struct {
 	Budget      LossBudget
 	Coverage    coverage
 	Durations   Durations
+	Recoveries  []float64 // see Result
+	aim         aim
 
 	faults            *Faults
 	Script            script
@@ -216,7 +218,9 @@ func (w *World) Handle(e *Event) {
 	case EvDeliver:
 		w.Net.Arrive(e.Packet)
 	case evIteration, evWake, evJob, evResult, EvRequest, evDie:
+		w.aim.active = w.Nodes[e.Node]
 		w.Nodes[e.Node].handle(e)
+		w.aim.active = nil
 	case evFaultSlot:
 		w.Nemesis.slot(e.N)
 	case evFault:
@@ -273,6 +277,10 @@ type Result struct {
 	Director Director `json:"-"`
 
 	Exceptions exception.Uses // violations that the checks have waived
+	// Recoveries holds the time from the end of the faults until each recovery, in lease periods.
+	Recoveries []float64
+	// Combinations lists the distinct values of replica.Replica.Unusual with several bits that a node has had.
+	Combinations []uint64
 }
 
 func (w *World) result() Result {
@@ -285,7 +293,8 @@ func (w *World) result() Result {
 	w.Coverage.finish()
 	return Result{Seed: w.Seed, Options: w.Opts, Failure: w.Failure, Also: w.also, Hash: w.Hash, Disks: disks,
 		Stats: w.Stats, Faults: w.Counts, Marks: w.Coverage.counts, Virtual: w.Now, Decisions: w.Rec.Log,
-		Unapplied: w.unapplied, Director: w.Director, Exceptions: w.Exceptions, FirstIgnored: w.FirstIgnored}
+		Unapplied: w.unapplied, Director: w.Director, Exceptions: w.Exceptions, FirstIgnored: w.FirstIgnored,
+		Recoveries: w.Recoveries, Combinations: w.aim.combinations}
 }
 
 // Fired reports whether the named check failed during the run.

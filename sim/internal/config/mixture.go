@@ -7,7 +7,7 @@ import (
 )
 
 // A preset pairs one workload with one kind of fault, so a bug that needs the workload of one preset and the faults
-// of another would never be reached. This file adds workloads and small limits to any run.
+// of another would never be reached. This file adds workloads, faults and small limits to any run.
 
 // One in mixtureOneIn runs gets further workloads, and one in limitsOneIn gets small limits.
 const mixtureOneIn, limitsOneIn = 6, 4
@@ -46,6 +46,43 @@ var workloads = []func(o *Options, s *choice.Stream){
 	func(o *Options, _ *choice.Stream) { o.AdminRequests = max(o.AdminRequests, 300_000) },
 }
 
+// One in faultMixtureOneIn runs gets the faults of other presets, and one in aimOneIn has the option aim.
+const faultMixtureOneIn, aimOneIn = 3, 2
+
+// faultFamilies lists the faults that can be added to a run. Each family puts nodes into one kind of unusual condition,
+// or makes such a condition last longer.
+var faultFamilies = []func(o *Options, s *choice.Stream){
+	func(o *Options, _ *choice.Stream) {
+		o.addFault(FaultForceSnapshot)
+		o.shortLog()
+	},
+	func(o *Options, s *choice.Stream) {
+		o.addFault(choice.Pick(s, FaultFlip, FaultFlip, FaultZeroed, FaultFileLost, FaultUnreadable, FaultTruncateFile))
+		o.DiskCorruption = choice.Million
+		o.Scrub = choice.Pick(s, 0, 10)
+	},
+	func(o *Options, s *choice.Stream) { o.addFault(choice.Pick(s, FaultWipe, FaultLogLost, FaultRollback)) },
+	func(o *Options, s *choice.Stream) { o.addFault(choice.Pick(s, FaultFullDisk, FaultSyncError)) },
+	func(o *Options, s *choice.Stream) { o.addFault(choice.Pick(s, FaultRestart, FaultPower)) },
+	func(o *Options, _ *choice.Stream) {
+		o.Stall = max(o.Stall, 20_000)
+		o.SlowJob = max(o.SlowJob, 100_000)
+	},
+	func(o *Options, _ *choice.Stream) {
+		o.FIFO = false
+		o.Lose = max(o.Lose, 100_000)
+	},
+	func(o *Options, s *choice.Stream) { // the memory of the store fills up
+		o.FreezeEntries = choice.Pick(s, 1, 5)
+		o.FreezeBytes = 2_000
+	},
+}
+
+func (o *Options) addFault(f Fault) {
+	o.Faults = o.Faults.With(f)
+	o.Fault = max(o.Fault, 300_000)
+}
+
 // swarmMixture changes a run after its preset has been applied. Each part has its own random stream, so that most
 // runs stay as their preset has made them.
 func (o *Options) swarmMixture(seed uint64) {
@@ -56,6 +93,12 @@ func (o *Options) swarmMixture(seed uint64) {
 		choice.Pick(s, workloads...)(o, s)
 		choice.Pick(s, workloads...)(o, s)
 	}
+	// The regular runs draw from all faults anyway.
+	if s := choice.NamedStream(seed, "options/fault mixture"); IsFocused(seed) && s.Below(faultMixtureOneIn) == 0 {
+		choice.Pick(s, faultFamilies...)(o, s)
+		choice.Pick(s, faultFamilies...)(o, s)
+	}
+	o.Aim = choice.NamedStream(seed, "options/aim").Below(aimOneIn) == 0
 	if s := choice.NamedStream(seed, "options/limits"); s.Below(limitsOneIn) == 0 {
 		o.swarmLimits(s)
 	}

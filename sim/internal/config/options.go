@@ -70,6 +70,9 @@ type Options struct {
 	Fault int
 	// Faults is the set of classes that may be injected in a time slot.
 	Faults FaultSet
+	// Aim makes the jobs of a node stall while it is in an unusual condition, such as a repair, and makes that node
+	// the preferred victim of faults.
+	Aim bool
 	// JobCrash is the probability that a node crashes during a job that calls fsync.
 	JobCrash int
 	// OpenCrash is the probability that a node crashes during startup.
@@ -477,6 +480,7 @@ var Fields = append([]field{
 	{Name: "faults", Values: "set of [fault classes](#fault-classes)",
 		Print: func(o *Options) string { return o.Faults.String() },
 		Parse: parseFaults},
+	boolField("aim", func(o *Options) *bool { return &o.Aim }),
 	ppmField("job-crash", func(o *Options) *int { return &o.JobCrash }),
 	ppmField("open-crash", func(o *Options) *int { return &o.OpenCrash }),
 	ppmField("power", func(o *Options) *int { return &o.Power }),

@@ -19,11 +19,27 @@ var seedsPerRun = map[string]uint64{
 	"bare joining": 2,
 }
 
+// productive lists the focused presets that run at their full rate in a long sweep. All others run for one in
+// quietOneIn seeds, because they mostly guard against regressions, which the fixed seeds do too. Review this list
+// after each release.
+var productive = []string{
+	// These have found the bugs of release 0.4.0.
+	"bare archive", "bare disasters", "bare disks", "bare members", "bare reads",
+	// These, or the code that they test, have changed since.
+	"bare calls", "bare digests", "bare errors", "bare joining", "bare losses", "bare removals",
+}
+
+const quietOneIn = 4
+
 // RunsOf returns the runs that a sweep performs for a seed: the seed itself, and the focused runs whose
-// turn it is. If seed is already focused, it is returned alone.
-func RunsOf(seed uint64) []uint64 {
+// turn it is. fixed is true for a seed that runs on every change. If seed is already focused, it is returned alone.
+func RunsOf(seed uint64, fixed bool) []uint64 {
 	return slices.DeleteFunc(WithFocused(seed), func(run uint64) bool {
+		oneIn := max(seedsPerRun[PresetOf(run)], 1)
+		if !fixed && !slices.Contains(productive, PresetOf(run)) {
+			oneIn = max(oneIn, quietOneIn)
+		}
 		// A hash keeps the shares the same in every shard of a sweep.
-		return run != seed && choice.Mix(run)%max(seedsPerRun[PresetOf(run)], 1) != 0
+		return run != seed && choice.Mix(run)%oneIn != 0
 	})
 }

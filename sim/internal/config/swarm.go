@@ -10,6 +10,30 @@ import (
 // others at a very high rate, because faults that always occur together can mask the bugs that one
 // of them would expose alone.
 func Swarm(seed uint64) Options {
+	o := SwarmWithoutBudget(seed)
+	o.budgetDivergence(IsFocused(seed))
+	return o
+}
+
+// budgetDivergence separates injected divergence from the faults that take the vote of a correct store away. Their
+// combinations often leave a dispute that only an operator can decide, which ends the run without testing a recovery.
+// A focused run gives up those faults, and a regular run gives up the divergence.
+func (o *Options) budgetDivergence(focused bool) {
+	const takeVotes = memberChanges | 1<<FaultRollback
+	losesSite := o.LoseSite > 0 && o.Datacentres > 0
+	switch {
+	case o.Diverge == 0:
+	case focused:
+		o.LeaveOut = false
+		o.Faults &^= takeVotes
+	case o.LeaveOut || losesSite || o.Faults&takeVotes != 0:
+		o.Diverge = 0
+	}
+}
+
+// SwarmWithoutBudget is like Swarm, but combines injected divergence with rollbacks, changes of members and nodes that
+// stay faulty.
+func SwarmWithoutBudget(seed uint64) Options {
 	s := choice.NamedStream(seed, "options")
 	o := Options{
 		Nodes:   choice.Pick(s, 1, 2, 3, 3, 3, 3, 3, 5),

@@ -101,7 +101,8 @@ var (
 		Name:   "over-budget",
 		Checks: []string{"liveness"},
 		Rule:   "The cluster recovers. All safety checks still apply.",
-		Period: "The rest of a run with the campaign \"refusal\", once a fault has exceeded the fault budget.",
+		Period: "The rest of a run with the campaign \"refusal\", once a fault has exceeded the fault budget, " +
+			"and while a node reports a loss.",
 		Reason: "Too few intact copies may be left, so the cluster must stop instead of guessing.",
 	})
 	ArchiveGap = define(Exception{
@@ -160,11 +161,13 @@ var (
 	DivergedMajority = define(Exception{
 		Name:   "diverged-majority",
 		Checks: []string{"same-state", "liveness", "size-limit"},
-		Rule:   "The cluster repairs a diverged store. The run ends instead.",
+		Rule: "The cluster repairs a diverged store. The run ends instead. A master must have stopped serving if it " +
+			"reaches a voter with another state.",
 		Period: "At the deadline for recovery, if the correct stores form no quorum without unverified copies, even " +
 			"if the diverged store has been lost, or was replaced on a node that stays faulty. Earlier only if every " +
-			"voter has the diverged state, or if a run with older binaries has not marked its copy.",
-		Reason: "A store and its copy are no evidence against a third store, so the nodes stop and wait for an operator.",
+			"voter has the diverged state.",
+		Reason: "A store and its copy are no evidence against a third store, so the nodes stop and wait for an operator. " +
+			"If all voters have the same state, nothing shows that it is wrong.",
 	})
 	DiscardedStore = define(Exception{
 		Name:   "discarded-store",
@@ -191,16 +194,9 @@ var (
 	FaultyPeer = define(Exception{
 		Name:   "faulty-peer",
 		Checks: []string{"liveness", "bounded-resources"},
-		Rule:   "The other nodes recover in the usual time, hold few elections, and finish their background work.",
-		Period: "While a node that stays faulty is master, campaigns or sends a snapshot, or a store has diverged.",
+		Rule:   "The other nodes catch up, hold few elections, and finish their background work.",
+		Period: "While a node that stays faulty is master, campaigns or sends a snapshot.",
 		Reason: "A master that reaches a quorum cannot be replaced, even if it cannot reach every node.",
-	})
-	RepairTransfer = define(Exception{
-		Name:   "repair-transfer",
-		Checks: []string{"liveness"},
-		Rule:   "A node waits for a snapshot only if its log does not suffice, and avoids a source that has just failed.",
-		Period: "While the disk is corrupt, the store has diverged, or the node reports a repair.",
-		Reason: "A repair needs a snapshot whatever the log holds, and asks the peers in its own order.",
 	})
 	BusyQueue = define(Exception{
 		Name:   "busy-queue",

@@ -25,7 +25,7 @@ func complexity(id choice.Identity) int {
 		}
 		return len(simpleFaults)
 	case choice.DecideDisaster, choice.DecideJobCrash, choice.DecideOpenCrash, choice.DecideRenameCrash,
-		choice.DecideMidChange, choice.DecideAdminRequest, choice.DecideLeaveOut, choice.DecideLoseSite,
+		choice.DecideAimed, choice.DecideAdminRequest, choice.DecideLeaveOut, choice.DecideLoseSite,
 		choice.DecideDiverge:
 		return len(simpleFaults)
 	default:

@@ -4,6 +4,7 @@ package stage
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
@@ -269,8 +270,14 @@ func (s *Stage) Converge() {
 	}
 	s.Heal()
 	s.RunUntil(cluster.Never)
-	s.OK()
+	if s.OK() && len(s.Recoveries) > 0 && slices.Max(s.Recoveries) > recoveryBound {
+		s.Failf("the cluster needed %.1f lease periods to recover, but a scenario allows %d", slices.Max(s.Recoveries), recoveryBound)
+	}
 }
+
+// recoveryBound is much tighter than the deadline of the check liveness, because the faults of a scenario are known. It allows for
+// the wait before a restarted node may vote, the expiry of an old lease, a master that steps down, and a second election.
+const recoveryBound = 8
 
 // Boot starts all nodes and returns the first master, or nil if none is elected in time.
 func (s *Stage) Boot() *cluster.Node {
