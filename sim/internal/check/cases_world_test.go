@@ -160,7 +160,7 @@ var livenessCases = []oracle.Case{
 			}
 		}
 		s.Heal()
-		s.RunUntil(s.Now + s.Lease(200))
+		s.RunUntil(s.Now + 2*recoveryTime(s.World))
 		return s.Found()
 	}},
 	{Flaw: "a node does not come to the others' state", Run: func(flawed bool) *oracle.Violation {
@@ -172,7 +172,7 @@ var livenessCases = []oracle.Case{
 		if flawed {
 			s.CutOff(s.Others(m)[0])
 		}
-		s.RunUntil(s.Now + s.Lease(200))
+		s.RunUntil(s.Now + 2*recoveryTime(s.World))
 		return s.Found()
 	}},
 	{Flaw: "nothing commits in time", Run: func(flawed bool) *oracle.Violation {
@@ -227,7 +227,7 @@ var idleCases = []oracle.Case{
 				}})
 			}
 		}
-		s.RunUntil(s.Now + s.Lease(200))
+		s.RunUntil(s.Now + 2*recoveryTime(s.World))
 		return s.Found()
 	}},
 }

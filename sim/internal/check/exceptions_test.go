@@ -362,13 +362,13 @@ var exceptionCases = []oracle.ExceptionCase{
 			s.Heal()
 			n.StaysDown = true
 			s.Crash(n)
-			s.RunUntil(s.Now + s.Lease(400))
+			s.RunUntil(s.Now + 2*recoveryTime(s.World))
 			return nil
 		}),
 	onStage(exception.OverBudget, "a lagging node reports no reason", "should report why", 1,
 		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
 			s.Budget.Exceeded = true
-			m.SetDamaged(true)
+			m.Exempt(cluster.ExemptNeedsRepair)
 			s.Crash(m.Node)
 			m.checker.liveness.acked = true
 			m.checker.liveness.expired("n1 is down", oracle.Pick(within, "", "n2 reports no reason"))
@@ -377,7 +377,7 @@ var exceptionCases = []oracle.ExceptionCase{
 	onStage(exception.OverBudget, "no node reports a loss", "did not recover", 1,
 		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
 			s.Budget.Exceeded = true
-			m.SetDamaged(true)
+			m.Exempt(cluster.ExemptNeedsRepair)
 			if within {
 				s.Crash(m.Node)
 			}

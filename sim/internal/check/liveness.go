@@ -412,7 +412,7 @@ func (l *liveness) checkDisputeStopsMaster() *oracle.Violation {
 // error when it exited.
 func (n *node) reportsLoss() bool {
 	if !n.IsRunning() {
-		return n.LacksData()
+		return n.Exemption != cluster.NotExempt
 	}
 	s := n.Status()
 	return s.Vote.Lost() || s.Role == core.RoleBlank || s.Repair.Damaged() || s.Rebuilding
