@@ -206,11 +206,18 @@ func (t *sessions) enqueue(req Request) error {
 // many sessions.
 func (t *sessions) find(from origin) *session {
 	s := t.byOrigin[from.process]
-	if s == nil && len(t.byOrigin) < maxSessions && !t.r.cfg.Rare.Takes(rare.SessionsFull) {
+	if s == nil && !t.full() {
 		s = &session{origin: from, ballot: t.ballot, capacity: uint64(t.r.maxForwarded())}
 		t.byOrigin[from.process] = s
 	}
 	return s
+}
+
+// full reports whether the master has no capacity for another session. A simulation may pretend so only once a forwarded
+// batch is chosen, because a new master starts without sessions.
+func (t *sessions) full() bool {
+	served := t.lastBatch != 0 && t.lastBatch <= t.r.node.Commit()
+	return len(t.byOrigin) >= maxSessions || served && t.r.cfg.Rare.Takes(rare.SessionsFull)
 }
 
 func (s *session) raiseFloor(floor uint64) {

@@ -245,8 +245,8 @@ var markTable = [markEnd]markInfo{
 	MarkQuietPeriod:        {"truce", "a cluster recovered in a quiet period and fault injection resumed", 741},
 }
 
-// rareUsual is the usual field of all rare sites. It requires one run of each in a sweep of 100 seeds.
-const rareUsual = 140
+// rareUsual is the usual field of all rare sites. It requires one run of each in a sweep of 400 seeds.
+const rareUsual = 35
 
 func init() {
 	for site, d := range rare.Sites[:rare.FirstOfPorts] {
