@@ -220,7 +220,7 @@ func TestReplica_QueuedUpdatesAreProposedInBoundedBatches(t *testing.T) {
 		}
 		next := 0
 		for _, want := range c.want {
-			count, bytes := r.proposer.queue.batch(core.MaxBatchBytes)
+			count, bytes := r.proposer.queue.batch(core.MaxBatchUpdates, core.MaxBatchBytes)
 			fl, _ := r.proposer.nextProposal(count, bytes)
 			require.Len(t, fl.clients, want)
 			require.Equal(t, next, fl.clients[0].tag, "in order")
