@@ -6,6 +6,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 	"github.com/openvstorage/arakoon-go/sim/internal/workload"
 )
 
@@ -35,6 +36,33 @@ func (n *Node) readLocal(r *Request) {
 		return
 	}
 	n.finishLocal(r, view, at)
+}
+
+// PublishedView returns the view that the node's replica offers to readers, or nil if there is none. The caller must
+// release it. Clients must not read the store itself, which may have applied only part of an instance.
+func (n *Node) PublishedView() *kvstore.View {
+	view, _, ok := n.Replica.Reads().Local()
+	if !ok {
+		return nil
+	}
+	n.checkNotRefuted()
+	return view.(*kvstore.View)
+}
+
+// ServesWatches reports whether the node's replica offers its changes to watchers. As in Reply, those of a diverged
+// store are hidden.
+func (n *Node) ServesWatches() bool {
+	if n.ClockFn() >= n.Replica.Reads().Freshness().Until {
+		return false
+	}
+	n.checkNotRefuted()
+	return !n.W.Exceptions.Waive(exception.DivergedState, n.Diverged)
+}
+
+func (n *Node) checkNotRefuted() {
+	if n.isRefuted() {
+		n.W.Fail("same-state", "n%d offers its state to readers after it has found that its digest differs", n.Seat)
+	}
 }
 
 // finishLocal responds to a read that allows stale data. It rejects the read if the view is older

@@ -9,8 +9,6 @@ type Avoidance struct {
 
 // Avoided lists the situations that the workloads avoid.
 var Avoided = []Avoidance{
-	{"Watchers, and MVCC clients that read a store directly, do not use a node whose store has diverged.",
-		"They bypass the replica, which is what withholds the state after the verdict."},
 	{"The clients of one branch do not use the nodes of another branch.",
 		"The history of each branch is checked separately."},
 	{"No store diverges in a run with a backup destination.",

@@ -152,7 +152,7 @@ var (
 var (
 	DivergedState = define(Exception{
 		Name:   "diverged-state",
-		Checks: []string{"same-state", "commit-is-chosen", "linearizable", "size-limit"},
+		Checks: []string{"same-state", "commit-is-chosen", "linearizable", "size-limit", "told-once"},
 		Rule:   "A node's state, digests and responses follow from the chosen values.",
 		Period: "While the store has diverged. For responses, only requests that arrived before the node's verdict.",
 		Reason: "The fault has changed the state, which a node cannot know until it has compared digests.",

@@ -209,25 +209,34 @@ func (c *client) update(request mvcc.Request, done func(mvcc.Result)) {
 	})
 }
 
-// read calls reader with the latest MVCC state of process p. It returns false if the process is
-// unavailable or the MVCC store is not enabled there.
+// read calls reader with the MVCC state that process p has published. See readView.
 func (c *client) read(p process, reader func(r mvcc.Reader, at core.Instance)) bool {
+	return c.readView(p, func(view *kvstore.View) { reader(view.MVCC(), view.Applied()) })
+}
+
+// readView calls reader with the view that process p has published. It returns false if there is none, or if the
+// MVCC store is not enabled in it.
+func (c *client) readView(p process, reader func(*kvstore.View)) bool {
 	if !c.available(p) {
 		return false
 	}
-	view := p.node.Machine.Newest()
-	defer view.Release()
-	r := view.MVCC()
-	if r != nil {
-		reader(r, view.Applied())
+	view := p.node.PublishedView()
+	if view == nil {
+		return false
 	}
-	return r != nil
+	defer view.Release()
+	if view.MVCC() == nil {
+		return false
+	}
+	reader(view)
+	return true
 }
 
-// available reports whether process p is running and has a state that clients may read.
+// available reports whether process p is running and serves clients. Its store may have diverged, because that fault
+// changes only native keys.
 func (c *client) available(p process) bool {
 	n := p.node
-	return n.Truth == c.truth && n.Up && n.Life == p.life && n.Replica != nil && !n.Diverged &&
+	return n.Truth == c.truth && n.Up && n.Life == p.life && n.Replica != nil &&
 		n.PausedUntil <= c.w.Now && !c.w.Opts.Witnesses.Has(n.Seat)
 }
 

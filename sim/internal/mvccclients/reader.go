@@ -33,16 +33,16 @@ func (c *client) readLinearizable() {
 func (c *client) poll() {
 	c.sleep(8)
 	p := c.anyProcess()
-	c.read(p, func(r mvcc.Reader, at core.Instance) {
+	c.readView(p, func(view *kvstore.View) {
 		query := c.anyQuery()
 		if c.Below(2) == 0 {
-			c.queryAs(p, command.Anonymous, query)
+			c.queryAs(p.node, view, command.Anonymous, query)
 			return
 		}
 		meter := &budget{left: 1 << c.Below(14)}
-		result := mvcc.QueryMetered(r, query, maxResponseBytes, meter)
+		result := mvcc.QueryMetered(view.MVCC(), query, maxResponseBytes, meter)
 		if meter.left >= 0 || result.Refusal != mvcc.ErrTooMuchWork {
-			c.checkQuery(p.node, at, query, result)
+			c.checkQuery(p.node, view.Applied(), query, result)
 		}
 	})
 }
@@ -54,14 +54,12 @@ func (c *client) anyQuery() mvcc.Request {
 	return c.Query()
 }
 
-// queryAs checks a user's query on the latest state of an available process.
-func (c *client) queryAs(p process, user string, query mvcc.Request) {
-	view := p.node.Machine.Newest()
-	defer view.Release()
+// queryAs checks a user's query on a view of node n.
+func (c *client) queryAs(n *cluster.Node, view *kvstore.View, user string, query mvcc.Request) {
 	op := workload.Operation{Query: command.MVCCQuery{Request: mvcc.Encode(query)}}.As(user)
 	c.Counts.Queries++
-	if result := view.Query(op.Query); !c.excusesResult(p.node, result) {
-		c.report(p.node, c.checker.CheckQueryAs(view.Applied(), user, query, result))
+	if result := view.Query(op.Query); !c.excusesResult(n, result) {
+		c.report(n, c.checker.CheckQueryAs(view.Applied(), user, query, result))
 	}
 }
 

@@ -1,7 +1,6 @@
 package mvccclients
 
 import (
-	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
@@ -79,16 +78,15 @@ func (c *client) rangeOfSeveralKeys() mvcc.Request {
 // lease alive or make a random query.
 func (c *client) inspect(user string, id int64) {
 	p := c.anyProcess()
-	c.read(p, func(r mvcc.Reader, at core.Instance) {
-		view := p.node.Machine.Newest()
-		defer view.Release()
+	c.readView(p, func(view *kvstore.View) {
+		at := view.Applied()
 		_, err := view.LeaseQuery(user, id, true)
 		if !c.excuses(p.node, err) {
 			c.report(p.node, c.checker.CheckKeepAlive(at, user, id, err == nil))
 		}
-		c.checkQuery(p.node, at, mvcc.ListLeases{}, mvcc.Query(r, mvcc.ListLeases{}, maxResponseBytes))
+		c.checkQuery(p.node, at, mvcc.ListLeases{}, mvcc.Query(view.MVCC(), mvcc.ListLeases{}, maxResponseBytes))
 		for _, query := range []mvcc.Request{c.anyQuery(), c.rangeOfSeveralKeys()} {
-			c.queryAs(p, user, query)
+			c.queryAs(p.node, view, user, query)
 			c.Counts.Access.add(c.checker.After(at), c.checker.Caller(at, user), query)
 		}
 		if listed := view.Query(command.QueryAs{User: workload.Admin, Query: command.ListLeaseOwners{}}); listed.Code == command.CodeOK {

@@ -36,7 +36,8 @@ func runWatcherMoves(s *stage.Stage) string {
 	s.Master(50)
 	s.Wait(3)
 	wr.Stopped = true
-	s.Until("the watcher has all updates", 30, func() bool {
+	// A connection with tiny messages takes several lease periods to deliver a backlog.
+	s.Until("the watcher has all updates", 150, func() bool {
 		n := s.Serving()
 		return n != nil && watcher.Token.Instance == uint64(s.Status(n).Last)
 	})

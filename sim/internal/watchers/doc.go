@@ -3,7 +3,7 @@
 // and with random message sizes. Watchers occasionally stall, lose their connection and resume on
 // another node. The told-once check verifies the changes that they receive.
 //
-// Watchers do not affect the nodes, so a run is identical with and without them. They run between
+// Watchers affect the nodes only by requesting views, as other readers do. They run between
 // simulator events and use their own random streams.
 //
 // # Reading order

@@ -80,11 +80,10 @@ func (w *Watcher) act() {
 	}
 }
 
-// serves reports whether process p can serve watchers. It cannot if the simulator has deliberately
-// made its state diverge, because such a state is hidden from all clients.
+// serves reports whether process p can serve watchers.
 func (c *Group) serves(p process) bool {
 	n := p.node
-	return n.Truth == c.truth && n.Up && n.Life == p.life && n.Replica != nil && !n.Diverged && n.ClockFn() < n.Replica.Reads().Freshness().Until
+	return n.Truth == c.truth && n.Up && n.Life == p.life && n.Replica != nil && n.ServesWatches()
 }
 
 func (w *Watcher) connect() {
@@ -119,9 +118,9 @@ func (w *Watcher) disconnect() {
 func (w *Watcher) receive() {
 	c := w.conn
 	message, more, err := c.cursor.Next(c, w.group.indexOf(c.process).Poll(c.subscription), c.maxBytes)
-	c.ready = more || err == errApplying
+	c.ready = more || err == errNoView
 	c.lastMessageAt = w.group.w.Now
-	if err != nil && err != errApplying || w.oneIn(100) {
+	if err != nil && err != errNoView || w.oneIn(100) {
 		w.disconnect()
 		return
 	}
@@ -166,15 +165,14 @@ func (c *connection) advance(group *Group) bool {
 // ChangeFeed implements changefeed.Store.
 func (c *connection) ChangeFeed() *changefeed.Feed { return c.node.Machine.ChangeFeed() }
 
-var errApplying = errors.New("store has applied instances that are not yet visible to readers")
+var errNoView = errors.New("the replica has not published a view")
 
-// View implements changefeed.Store. It bypasses the Replica, because requesting a view from the
-// Replica would change the course of the run.
+// View implements changefeed.Store.
 func (c *connection) View() (changefeed.View, error) {
-	if c.node.Machine.Applied() != c.node.Replica.Reads().Applied() {
-		return nil, errApplying
+	if view := c.node.PublishedView(); view != nil {
+		return view, nil
 	}
-	return c.node.Machine.Newest(), nil
+	return nil, errNoView
 }
 
 // Reserve implements changefeed.Store.
