@@ -240,9 +240,26 @@ function show(from, to) {
 
 function whole() { show(0, T.end * 1.06); }
 
+// The page of a failure opens on at least FEWEST_EVENTS and at most MOST_EVENTS events.
+const FEWEST_EVENTS = 24, MOST_EVENTS = 60;
+
+// rangeBefore returns the time range of the last events up to time at. The cause of a failure often lies within a
+// millisecond, so the range ends at a long pause, which would squeeze these events under the line of the failure.
+function rangeBefore(at) {
+  const end = lastBy(T.entries, e => e.at, at) + 1;
+  const events = T.entries.slice(Math.max(end - MOST_EVENTS, 0), end).reverse();
+  let span = 2e4;
+  for (const [i, e] of events.entries()) {
+    if (i >= FEWEST_EVENTS && at - e.at > 10 * span) break;
+    span = Math.max(span, at - e.at);
+  }
+  return [at - span * 1.05, at + span * .1];
+}
+
 function failure() {
   const at = D.failure ? D.failure.at : T.end;
   if (D.program) show(...rangeAround(at));
+  else if (D.failure) show(...rangeBefore(at));
   else show(at - Math.min(at, D.lease * 1.2), at + D.lease * .12);
   moveTo(missingWatch?.begin ?? at, missingWatch);
   if (D.program) scrollToCursor();
