@@ -204,7 +204,8 @@ func isAnswer(err error) bool {
 	native := []error{client.ErrNotFound, client.ErrAssertionFailed, client.ErrStale, client.ErrUserFunction}
 	etcd := []string{notLeader, noLeader, rpctypes.ErrLeaseNotFound.Error(), rpctypes.ErrInvalidAuthToken.Error(),
 		rpctypes.ErrAuthFailed.Error(), loginEnded}
-	return isDenial(err) || refusalOf(err) != 0 || slices.Contains(etcd, status.Convert(err).Message()) ||
+	return isDenial(err) || refusalOf(err) != 0 || authRefusalOf(err) != nil ||
+		slices.Contains(etcd, status.Convert(err).Message()) ||
 		slices.ContainsFunc(native, func(answer error) bool { return errors.Is(err, answer) })
 }
 

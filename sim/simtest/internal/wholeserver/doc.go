@@ -42,8 +42,10 @@
 //	lease_test.go      leases
 //	lock_test.go       locks and elections
 //	roles_test.go      users whose roles change, forbidden requests, logins, and an intruder
+//	auth_test.go       changes of users and roles through etcd's API
 //	stale_test.go      connections that outlive their master or their token
 //	outcome_test.go    invalid updates, and the errors that must reach a client
 //	operator_test.go   admin requests, snapshots and backups
+//	coverage_test.go   the calls and commands that a sweep must use
 //	mutants_test.go    the injected bugs that the checks must find
 package wholeserver

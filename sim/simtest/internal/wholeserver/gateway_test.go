@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	health "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
@@ -28,6 +29,11 @@ var gatewayPaths = map[string]string{
 	"Status": "maintenance/status", "Alarm": "maintenance/alarm", "Hash": "maintenance/hash",
 	"HashKV": "maintenance/hashkv", "Snapshot": "maintenance/snapshot", "Defragment": "maintenance/defragment",
 	"MoveLeader": "maintenance/transfer-leadership", "Authenticate": "auth/authenticate", "AuthStatus": "auth/status",
+	"AuthEnable": "auth/enable", "UserAdd": "auth/user/add", "UserDelete": "auth/user/delete", "UserGet": "auth/user/get",
+	"UserList": "auth/user/list", "UserChangePassword": "auth/user/changepw", "UserGrantRole": "auth/user/grant",
+	"UserRevokeRole": "auth/user/revoke", "RoleAdd": "auth/role/add", "RoleDelete": "auth/role/delete",
+	"RoleGet": "auth/role/get", "RoleList": "auth/role/list", "RoleGrantPermission": "auth/role/grant",
+	"RoleRevokePermission": "auth/role/revoke",
 }
 
 // A gateway diverts the calls of an etcd client to the JSON gateway. Its interceptors come last, so the
@@ -124,7 +130,7 @@ func (g *gateway) unary(ctx context.Context, method string, request, response an
 // stream is a grpc.StreamClientInterceptor.
 func (g *gateway) stream(ctx context.Context, desc *grpc.StreamDesc, cc *grpc.ClientConn, method string,
 	open grpc.Streamer, opts ...grpc.CallOption) (grpc.ClientStream, error) {
-	if gatewayPaths[path.Base(method)] == "" {
+	if gatewayPaths[path.Base(method)] == "" || method == health.Health_Watch_FullMethodName {
 		return open(ctx, desc, cc, method, opts...)
 	}
 	body, requests := io.Pipe()

@@ -17,6 +17,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/model/revisions"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/wire"
 	"github.com/openvstorage/arakoon-go/sim/simtest/internal/history"
 )
 
@@ -202,7 +203,7 @@ func (a *actor) scanBulk(ctx context.Context, c *client.Client) error {
 // readAtLeast reads a key on any node that has reached the master's log index, or a slightly higher one.
 func (a *actor) readAtLeast(ctx context.Context, c *client.Client) error {
 	index, err := c.GetTxID(ctx, "")
-	if err != nil {
+	if a.w.served(wire.OpGetTxID, err) != nil {
 		return err
 	}
 	index += pick[client.LogIndex](a, 0, 0, 1)
@@ -224,7 +225,7 @@ func (a *actor) putEtcdKey(ctx context.Context, c *client.Client) error {
 	put := mvcc.Put{Key: a.key(), Value: []byte(a.value())}
 	request := mvcc.Encode(mvcc.Txn{Then: []mvcc.Request{put}})
 	encoded, err := c.Admin().UpdateMVCC(ctx, request)
-	if err == nil {
+	if a.w.served(wire.OpLoad, err) == nil {
 		result, err := mvcc.DecodeResult(encoded)
 		a.observe(begin, linearizable, fmt.Sprintf("a put of the etcd key %q at revision %d", put.Key, result.Revision),
 			func(s state) bool {
@@ -242,7 +243,7 @@ func (a *actor) getEtcdKeys(ctx context.Context, c *client.Client) error {
 	begin := a.w.host.Now()
 	query := mvcc.Range{Span: a.dataSpan()}
 	encoded, err := c.Admin().QueryMVCC(ctx, mvcc.Encode(query))
-	if err == nil {
+	if a.w.served(wire.OpMVCCQuery, err) == nil {
 		result, err := mvcc.DecodeResult(encoded)
 		a.observe(begin, linearizable,
 			fmt.Sprintf("a read of the etcd keys %v at revision %d", query.Span, result.Revision), func(s state) bool {

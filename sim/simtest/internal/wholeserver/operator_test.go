@@ -70,30 +70,30 @@ func (o *operator) inspectNative(ctx context.Context) error {
 	node := pick(o.actor, o.w.nodes...).Name
 	master := o.w.lastMaster()
 	a := o.root.Admin()
-	switch o.IntN(10) {
+	switch o.IntN(13) {
 	case 0:
 		m, err := a.Members(ctx, node)
 		if err == nil {
 			o.expect(begin, err, "the membership", fmt.Sprint(node, master, node == master, 3, 3, 2, false),
 				fmt.Sprint(m.Source, m.Master, m.Serving, len(m.Members), m.Voters, m.Needed, m.Changing))
 		}
-		return err
+		return o.w.served(wire.OpUserHook, err)
 	case 1:
 		name, err := a.AskMaster(ctx, node)
 		o.expect(begin, err, "the master according to "+node, master, name)
-		return err
+		return o.w.served(wire.OpWhoMaster, err)
 	case 2:
 		name, err := a.CurrentState(ctx, node)
 		o.expect(begin, err, "the state "+name+" of "+node, node == master, name == "Stable_master")
-		return err
+		return o.w.served(wire.OpCurrentState, err)
 	case 3:
 		possible, err := a.ExpectProgressPossible(ctx, node)
 		o.expect(begin, err, "the prospect of "+node, true, possible)
-		return err
+		return o.w.served(wire.OpExpectProgressPossible, err)
 	case 4:
 		text, err := a.Ping(ctx, node)
 		o.expect(begin, err, "the response to a ping", "Arakoon 1.9.25", text)
-		return err
+		return o.w.served(wire.OpPing, err)
 	case 5:
 		users, err := a.Users(ctx)
 		if err == nil {
@@ -102,7 +102,7 @@ func (o *operator) inspectNative(ctx context.Context) error {
 				return reflect.DeepEqual(want, users)
 			})
 		}
-		return err
+		return o.w.served(wire.OpListUsers, err)
 	case 6:
 		owners, err := a.LeaseOwners(ctx)
 		if err == nil {
@@ -112,12 +112,26 @@ func (o *operator) inspectNative(ctx context.Context) error {
 				return reflect.DeepEqual(want, owners)
 			})
 		}
-		return err
+		return o.w.served(wire.OpListLeaseOwners, err)
 	case 7:
 		_, err := o.root.KeyCount(ctx)
 		return err
 	case 8:
 		return o.root.Nop(ctx)
+	case 9:
+		version, err := a.Version(ctx, node)
+		o.expect(begin, err, "the version", []int{1, 9, 25}, []int{version.Major, version.Minor, version.Patch})
+		return o.w.served(wire.OpVersion, err)
+	case 10:
+		features, err := a.Features(ctx)
+		if err == nil {
+			assert.Equal(o.w.t, []string{command.FeatureRevisions}, features, "admin: the features are wrong")
+		}
+		return o.w.served(wire.OpListFeatures, err)
+	case 11:
+		statistics, err := a.Statistics(ctx, node)
+		o.expect(begin, err, "the name of the statistics", "arakoon_stats", statistics.Name)
+		return o.w.served(wire.OpStatistics, err)
 	default:
 		_, err := o.root.UserFunction(ctx, "swap", client.Some([]byte(o.value())))
 		return err
@@ -127,7 +141,7 @@ func (o *operator) inspectNative(ctx context.Context) error {
 func (o *operator) inspectEtcd(ctx context.Context) (err error) {
 	conn := o.cli.ActiveConnection()
 	maintenance := pb.NewMaintenanceClient(conn)
-	switch o.IntN(8) {
+	switch o.IntN(9) {
 	case 0:
 		_, err = maintenance.Status(ctx, &pb.StatusRequest{})
 	case 1:
@@ -137,8 +151,10 @@ func (o *operator) inspectEtcd(ctx context.Context) (err error) {
 	case 3:
 		_, err = pb.NewClusterClient(conn).MemberList(ctx, &pb.MemberListRequest{Linearizable: o.chance(2)})
 	case 4:
-		_, err = health.NewHealthClient(conn).Check(ctx, &health.HealthCheckRequest{})
+		err = o.checkHealth(ctx, health.NewHealthClient(conn))
 	case 5:
+		_, err = maintenance.Defragment(ctx, &pb.DefragmentRequest{})
+	case 6:
 		_, err = maintenance.Hash(ctx, &pb.HashRequest{})
 	default:
 		_, err = maintenance.HashKV(ctx, &pb.HashKVRequest{Revision: pick(o.actor, 0, o.w.revision.Load()-o.Int64N(3))})
@@ -146,8 +162,23 @@ func (o *operator) inspectEtcd(ctx context.Context) (err error) {
 	return err
 }
 
-// moveLeader asks several nodes to transfer leadership, because only the master accepts the call.
+func (o *operator) checkHealth(ctx context.Context, service health.HealthClient) error {
+	switch o.IntN(3) {
+	case 0:
+		return errorOf(service.Check(ctx, &health.HealthCheckRequest{}))
+	case 1:
+		return errorOf(service.List(ctx, &health.HealthListRequest{}))
+	default:
+		return firstError(service.Watch(ctx, &health.HealthCheckRequest{}))
+	}
+}
+
+// moveLeader asks several nodes to transfer leadership, because only the master accepts the call. Sometimes it uses
+// the native port instead, which lets the master choose its successor.
 func (o *operator) moveLeader(ctx context.Context) error {
+	if o.chance(3) && o.w.faulty.Load() {
+		return o.w.served(wire.OpDropMaster, o.root.Admin().DropMaster(ctx, ""))
+	}
 	target := pick(o.actor, slices.Sorted(maps.Keys(o.w.members))...)
 	for range o.w.nodes {
 		if !o.w.faulty.Load() {
@@ -174,6 +205,10 @@ func (v *verifier) checkAdminResponse(x *exchange, m message) bool {
 		v.require(x, m, "the cluster is healthy", !calm || len(r.Alarms) == 0)
 	case *health.HealthCheckResponse:
 		v.require(x, m, "the cluster is healthy", !calm || r.Status == health.HealthCheckResponse_SERVING)
+	case *health.HealthListResponse:
+		v.require(x, m, "the cluster is healthy", !calm || r.Statuses[""].GetStatus() == health.HealthCheckResponse_SERVING)
+	case *pb.DefragmentResponse:
+		v.require(x, m, "etcd sends no header", r.Header == nil)
 	case *pb.MemberListResponse:
 		v.require(x, m, "the cluster has more members", !calm || len(r.Members) == len(v.nodes))
 		for _, member := range r.Members {
@@ -310,7 +345,7 @@ func (o *operator) copyStore(ctx context.Context) error {
 		func(s state) bool {
 			return err == nil && maps.EqualFunc(s.nativeEntries(""), entries, bytes.Equal)
 		})
-	return nil
+	return o.w.served(wire.OpCopyStore, nil)
 }
 
 // entriesOfStore returns the native keys in a store file.
@@ -342,13 +377,21 @@ func (o *operator) maintain(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, o.upTo(pick(o.actor, leasePeriod/20, leasePeriod)))
 	defer cancel()
 	request := pick(o.actor, wire.AppendCollapse(nil, 1), wire.AppendCopyDBToHead(nil, 1),
-		wire.AppendCommand(nil, wire.OpGetDB),
+		wire.AppendCommand(nil, wire.OpGetDB), wire.AppendCommand(nil, wire.OpOptDB),
 		wire.AppendCommand(nil, wire.OpDefragDB), wire.AppendCommand(nil, wire.OpFlushStore),
-		wire.AppendCommand(nil, wire.OpStatistics),
 		wire.AppendCopyStore(nil, wire.Consistency{}, leasePeriod, false, true))
+	op := wire.Op(binary.LittleEndian.Uint16(request))
 	conn, err := o.send(ctx, pick(o.actor, o.w.nodes...), request)
-	if err == nil {
-		_, err = io.Copy(io.Discard, conn)
+	if err != nil {
+		return err
+	}
+	responses := bufio.NewReader(conn)
+	reply, err := wire.ReadReply(responses, op)
+	if errors.Is(err, wire.ErrReply) || reply.Err != nil && reply.Err.Code == command.CodeDenied {
+		o.w.t.Errorf("admin: %v has the response %v and the error %v", op, reply.Err, err)
+	}
+	if reply.Err == nil && o.w.served(op, err) == nil {
+		_, err = io.Copy(io.Discard, responses)
 	}
 	return err
 }

@@ -40,8 +40,8 @@ var requiredErrors = []string{
 	client.ErrDenied.Error(),
 }
 
-// seedsForErrors is the number of seeds from which a test requires all of requiredErrors.
-const seedsForErrors = 150
+// seedsForCoverage is the number of seeds from which a test requires all of requiredErrors and entryPoints.
+const seedsForCoverage = 150
 
 // errorTally counts the updates that have ended with each of requiredErrors, over all seeds of a test.
 type errorTally struct {
@@ -63,7 +63,7 @@ func (e *errorTally) add(calls []*history.Call) {
 func (e *errorTally) check(t *testing.T) {
 	for _, text := range requiredErrors {
 		t.Logf("%6d updates ended with %q", e.counts[text], text)
-		if e.counts[text] == 0 && e.seeds >= seedsForErrors {
+		if e.counts[text] == 0 && e.seeds >= seedsForCoverage {
 			t.Errorf("coverage: no update ended with %q in %d seeds", text, e.seeds)
 		}
 	}

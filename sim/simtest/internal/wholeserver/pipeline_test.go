@@ -63,8 +63,13 @@ func (c *rawClient) pipeline(ctx context.Context, n peer.Node, calls ...client.C
 	for _, call := range calls {
 		ends = append(ends, c.config.Trace(ctx, call))
 		if call.Update != nil {
-			requests = wire.AppendUpdate(requests, call.Update)
-			ops = append(ops, wire.UpdateOp(call.Update))
+			op := wire.UpdateOp(call.Update)
+			if op == wire.OpSequence && c.chance(2) {
+				op = wire.OpSyncedSequence // differs only in its opcode
+			}
+			opcode := wire.AppendCommand(nil, op)
+			requests = slices.Concat(requests, opcode, wire.AppendUpdate(nil, call.Update)[len(opcode):])
+			ops = append(ops, op)
 		} else {
 			requests = wire.AppendQuery(requests, wire.Consistency{}, call.Query)
 			ops = append(ops, wire.QueryOp(call.Query))
@@ -79,6 +84,9 @@ func (c *rawClient) pipeline(ctx context.Context, n peer.Node, calls ...client.C
 		}
 		if err == nil {
 			replies = append(replies, reply)
+		}
+		if reply.Err == nil {
+			_ = c.w.served(ops[i], err)
 		}
 		unknown := []command.Code{command.CodeNoLongerMaster, command.CodeGoingDown}
 		if err != nil || reply.Err != nil && slices.Contains(unknown, reply.Err.Code) {
@@ -117,7 +125,9 @@ func (c *rawClient) pipelineRound(ctx context.Context, n peer.Node, round int) e
 	calls := []client.Call{{Update: command.DeletePrefix{Prefix: pipelineKey(round - 1)}}}
 	for i := range pick(c.actor, 3, 8, 20) {
 		value := []byte(fmt.Sprint(i+1, " ", c.value()))
-		calls = append(calls, pick(c.actor, client.Call{Update: command.Set{Key: key, Value: value}},
+		set := command.Set{Key: key, Value: value}
+		write := pick[command.Update](c.actor, set, set, command.Confirm(set), command.Sequence{Updates: []command.Update{set}})
+		calls = append(calls, pick(c.actor, client.Call{Update: write},
 			client.Call{Update: command.Replace{Key: key, Wanted: command.Some(value)}},
 			client.Call{Query: command.MultiGetOption{Keys: []string{key}}}))
 	}
@@ -127,7 +137,7 @@ func (c *rawClient) pipelineRound(ctx context.Context, n peer.Node, round int) e
 		if reply.Err != nil {
 			continue
 		}
-		if _, isSet := calls[i].Update.(command.Set); !isSet && i > 0 {
+		if _, replaces := calls[i].Update.(command.Replace); replaces || calls[i].Query != nil {
 			if seen := positionOf(first(append(reply.Options, reply.Option)).Bytes); seen < acknowledged || seen >= i {
 				c.w.t.Errorf("connection order: request %d on %q saw the value of request %d, and request %d had succeeded",
 					i, key, seen, acknowledged)

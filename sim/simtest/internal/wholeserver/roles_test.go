@@ -26,15 +26,18 @@ import (
 
 var guestRole = clusterinfo.Grant{Role: clusterinfo.RoleRead, Prefix: dataPrefix}
 
-// startRoles starts an admin who grants and revokes the role of the guest, and guests who read.
+// startRoles starts an admin who grants and revokes the roles of the guest on both ports, and guests who read.
 // Package history verifies that the guest had the role in the state that each read has returned.
 // The guests also send requests that none of their roles ever allows.
 func (w *world) startRoles() {
 	a := w.newActor("admin")
 	root := a.native(admin)
-	a.repeat(leasePeriod, func() {
-		change := pick(a, root.Admin().GrantRole, root.Admin().GrantRole, root.Admin().RevokeRole)
-		_ = a.call(func(ctx context.Context) error { return change(ctx, guest, guestRole) })
+	roles := newRoleAdmin(a)
+	changeNatively := func(ctx context.Context) error {
+		return pick(a, root.Admin().GrantRole, root.Admin().GrantRole, root.Admin().RevokeRole)(ctx, guest, guestRole)
+	}
+	a.repeat(leasePeriod/2, func() {
+		_ = a.call(pick(a, changeNatively, changeNatively, roles.change, roles.change, roles.change, roles.inspect))
 	})
 
 	native := w.newActor("native guest").raw(guest)

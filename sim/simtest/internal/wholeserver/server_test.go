@@ -14,11 +14,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/certs/authority"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 	"github.com/openvstorage/arakoon-go/realnet/server"
+	"github.com/openvstorage/arakoon-go/realnet/wire"
 	"github.com/openvstorage/arakoon-go/sim/simtest"
 	"github.com/openvstorage/arakoon-go/sim/simtest/etcdsim"
 	"github.com/openvstorage/arakoon-go/sim/simtest/internal/host"
@@ -92,9 +94,11 @@ func newTest(t *testing.T) (simtest.Config, func(*testing.T, *simtest.Cluster)) 
 		Timeout: 10 * time.Minute}
 	tally := &errorTally{counts: map[string]int{}}
 	t.Cleanup(func() { tally.check(t) })
+	entries := &entryTally{counts: map[string]int{}}
+	t.Cleanup(func() { entries.check(t) })
 	return cfg, func(t *testing.T, c *simtest.Cluster) {
 		cryptotest.SetGlobalRandom(t, c.Seed())
-		(&world{t: t, c: c, host: (*host.Cluster)(c), ca: ca, errors: tally}).run()
+		(&world{t: t, c: c, host: (*host.Cluster)(c), ca: ca, errors: tally, entries: entries}).run()
 	}
 }
 
@@ -141,7 +145,8 @@ type world struct {
 	host *host.Cluster
 	ca   *authority.Authority
 
-	errors *errorTally
+	errors  *errorTally
+	entries *entryTally
 
 	nodes peer.Nodes
 	// clusterID and members hold the IDs that the etcd API reported before the workload.
@@ -262,6 +267,7 @@ func (w *world) addUsers() {
 	require.NoError(w.t, root.Admin().AddUser(ctx, guest))
 	require.NoError(w.t,
 		root.Admin().GrantRole(ctx, app, clusterinfo.Grant{Role: clusterinfo.RoleWrite, Prefix: appPrefix}))
+	require.NoError(w.t, w.served(wire.OpEnableFeature, root.Admin().EnableFeature(ctx, command.FeatureRevisions)))
 	// A node starts some of its goroutines only when it is first used.
 	w.checkEveryNodeServes()
 

@@ -144,6 +144,7 @@ type servedRevision struct{ revision, begin, end int64 }
 func (w *world) verify(r *host.Record) {
 	v := &verifier{world: w, Record: r, model: modelOf(r.Log), served: map[uint64][]servedRevision{}}
 	w.errors.add(r.Calls)
+	w.entries.add(r.Calls, w.exchanges)
 	maps.Copy(w.members, r.MemberIDs)
 	for _, c := range r.Calls {
 		v.checkRefusal(c)
@@ -229,6 +230,14 @@ func isDenial(err error) bool {
 	return errors.Is(err, client.ErrDenied) || status.Convert(err).Message() == rpctypes.ErrPermissionDenied.Error()
 }
 
+// isRefusal reports whether the error of an etcd call promises that the call had no effect. All errors of the server
+// do so, except those with the code Unknown.
+func isRefusal(err error) bool {
+	st := status.Convert(err)
+	fromServer := strings.HasPrefix(st.Message(), "etcdserver: ") || strings.HasPrefix(st.Message(), "arakoon: ")
+	return fromServer && st.Code() != codes.Unknown
+}
+
 // refusalOf returns the reason in the error of an etcd call, or 0 if err has none.
 func refusalOf(err error) mvcc.Error {
 	if known, ok := errors.AsType[rpctypes.EtcdError](rpctypes.Error(err)); ok {
@@ -289,7 +298,9 @@ func (v *verifier) checkExchange(x *exchange) {
 	}
 	switch path.Base(x.method) {
 	case "Watch":
-		v.checkWatchStream(x)
+		if x.method == pb.Watch_Watch_FullMethodName { // the Health service has such a method too
+			v.checkWatchStream(x)
+		}
 	case "Lock", "Campaign":
 		v.checkWait(x)
 	case "Observe":
@@ -311,7 +322,8 @@ func (v *verifier) checkResponse(x *exchange, i int) {
 	case *pb.WatchResponse, *pb.SnapshotResponse:
 		// checkExchange verifies these streams as a whole.
 	default:
-		if !v.checkLeaseResponse(x, i) && !v.checkLockResponse(x, i) && !v.checkAdminResponse(x, m) {
+		if !v.checkLeaseResponse(x, i) && !v.checkLockResponse(x, i) && !v.checkAdminResponse(x, m) &&
+			!v.checkAuthResponse(x, m) {
 			v.errorf("response: nothing verifies the %T of %v", m.Message, x)
 		}
 	}
@@ -331,6 +343,8 @@ func (v *verifier) checkError(x *exchange) {
 		v.errorf("roles: %v was denied", x)
 	case st.Message() == sessionExpired || st.Message() == notLeader || st.Message() == noLeader:
 		v.checkElectionError(x)
+	case authRefusalOf(x.err) != nil && strings.HasPrefix(x.method, "/etcdserverpb.Auth/"):
+		v.checkAuthRefusal(x, authRefusalOf(x.err))
 	case refusalOf(x.err) != 0, x.client == invalidSender && st.Code() == codes.InvalidArgument:
 	case slices.Contains([]codes.Code{codes.InvalidArgument, codes.NotFound, codes.OutOfRange, codes.Unimplemented},
 		st.Code()):

@@ -12,6 +12,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/wire"
 	"github.com/openvstorage/arakoon-go/sim/simtest/internal/history"
 )
 
@@ -115,6 +116,7 @@ func (k *nativeWatcher) run() {
 				k.successes.Store(requiredSuccesses)
 			}
 			if err == nil {
+				_ = k.w.served(wire.OpWatch, nil)
 				from = b.ResumeToken
 				k.stall(ctx)
 			}
