@@ -298,7 +298,7 @@ func TestParseShard(t *testing.T) {
 // A seed sweep in which some situation no longer occurs fails and names that situation.
 func TestLowCoverageMissesTargets(t *testing.T) {
 	p := &profile{targetsFrom: 100, classes: 100, marks: true, events: 1000}
-	busy := seedResult{Stats: cluster.Stats{Events: 5000, Elections: 2}}
+	busy := seedResult{Stats: cluster.Stats{Events: 5000, Elections: 2}, Kinds: sentKinds()}
 	for _, f := range config.Faults() {
 		busy.Faults[f] = 1
 	}

@@ -89,7 +89,7 @@ func (s *reportSet) merge(requireCoverage bool) *mergedSummary {
 	m := &mergedSummary{
 		sweepResults: sweepResults{Version: reportVersion, Command: "merge", Faults: map[string]uint64{},
 			Marks: map[string]uint64{}, Failures: []outcome{}, Exceptions: exception.Runs{},
-			Errors: append([]string{}, s.errors...)},
+			Kinds: map[string]uint64{}, Errors: append([]string{}, s.errors...)},
 		Reports: []string{}}
 	if len(s.reports) > 0 {
 		first := s.reports[0]
@@ -154,6 +154,9 @@ func (m *mergedSummary) add(r *shardReport) {
 	}
 	for name, count := range r.Marks {
 		m.Marks[name] += count
+	}
+	for name, count := range r.Kinds {
+		m.Kinds[name] += count
 	}
 	for name, count := range r.Exceptions {
 		m.Exceptions[name] += count

@@ -24,7 +24,7 @@ type profile struct {
 	// enforced. With fewer seeds, a target could be missed by chance.
 	targetsFrom uint64
 	// classes is the number of seeds after which every class of fault must have been injected at
-	// least once.
+	// least once, and every kind of message and update must have occurred.
 	classes uint64
 	// marks is true if each situation that is tracked for coverage must occur at its expected rate.
 	// These rates assume long runs.

@@ -59,7 +59,8 @@ type sweepResults struct {
 	targetResults
 	searchCounts // includes the focused runs
 
-	Exceptions exception.Runs `json:"runs_per_exception"` // includes the focused runs
+	Exceptions exception.Runs    `json:"runs_per_exception"`      // includes the focused runs
+	Kinds      map[string]uint64 `json:"runs_per_kind,omitempty"` // includes the focused runs
 
 	Failures []outcome       `json:"failures"`
 	Groups   []failureGroup  `json:"groups"`
@@ -172,6 +173,7 @@ func (h *fuzzer) summary(interrupted bool) *summary {
 		s.Error = h.err.Error()
 	}
 	s.Exceptions = h.exceptions
+	s.Kinds = h.kinds
 	s.searchCounts = h.searchCounts
 	for _, f := range config.Faults() {
 		s.Faults[f.String()] = h.faults[f]

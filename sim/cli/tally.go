@@ -27,9 +27,10 @@ type tally struct {
 	cost    cost
 	failed  []failedSeed
 
-	ignoredRuns  uint64         // runs in which an ignored check has failed, including the focused runs
-	exceptions   exception.Runs // includes the focused runs
-	searchCounts                // includes the focused runs
+	ignoredRuns  uint64            // runs in which an ignored check has failed, including the focused runs
+	exceptions   exception.Runs    // includes the focused runs
+	kinds        map[string]uint64 // runs by the kinds of their messages and updates, including the focused runs
+	searchCounts                   // includes the focused runs
 
 	// These slices hold one value per seed, for computing medians.
 	events, elections, powerLosses []uint64
@@ -53,6 +54,12 @@ func (t *tally) add(a *seedResult, twice bool) {
 	t.Searches += a.Stats.Searches
 	t.Undecided += a.Stats.Undecided
 	t.exceptions = t.exceptions.With(a.Exceptions)
+	if t.kinds == nil {
+		t.kinds = map[string]uint64{}
+	}
+	for _, kind := range a.Kinds {
+		t.kinds[kind]++
+	}
 	if a.FirstIgnored != "" {
 		t.ignoredRuns++
 	}

@@ -51,10 +51,11 @@ func (s *sweepResults) checkTargets(p *profile, skipBecause string, required boo
 	case s.Seeds < p.targetsFrom:
 		skip("all, because they need at least %d seeds and %d ran", p.targetsFrom, s.Seeds)
 	case s.Seeds < p.classes:
-		skip("fault classes, because they need at least %d seeds and %d ran", p.classes, s.Seeds)
+		skip("fault classes and kinds of messages, because they need at least %d seeds and %d ran", p.classes, s.Seeds)
 		s.Targets = append(s.Targets, s.seedTargets(p)...)
 	default:
 		s.Targets = append(s.faultTargets(), s.seedTargets(p)...)
+		s.checkKinds()
 	}
 	for _, t := range s.Targets {
 		if t.Got < t.Want {

@@ -20,13 +20,14 @@ func TestUncoveredIsANumberOnlyIfAllTargetsWereChecked(t *testing.T) {
 		skipped         string
 	}{
 		{seeds: 9, skipped: "all, because they need at least 10 seeds and 9 ran"},
-		{seeds: 19, skipped: "fault classes, because they need at least 20 seeds and 19 ran"},
+		{seeds: 19, skipped: "fault classes and kinds of messages, because they need at least 20 seeds and 19 ran"},
 		{seeds: 20, options: "nodes=1", skipped: "all, because --options or --inject changes the runs"},
 		{seeds: 20, inject: "a-bug", skipped: "all, because --options or --inject changes the runs"},
 		{seeds: 20, interrupted: true, skipped: "all, because the command was interrupted"},
 		{seeds: 20},
 	} {
 		h := &fuzzer{profile: &profile{targetsFrom: 10, classes: 20}, options: c.options, inject: c.inject, requireCoverage: true}
+		h.add(&seedResult{Kinds: sentKinds()}, false)
 		h.seeds = c.seeds
 		for f := range h.faults {
 			h.faults[f] = 1
@@ -75,6 +76,12 @@ func TestMergeChecksTheTargetsOnTheTotals(t *testing.T) {
 	}
 	for k, m := range cluster.Marks() {
 		s.shards[k%3].Marks[m.String()] = 1000
+	}
+	for _, shard := range s.shards {
+		shard.Kinds = map[string]uint64{}
+	}
+	for k, kind := range sentKinds() {
+		s.shards[k%3].Kinds[kind] = 1
 	}
 	code, out, _ := s.merge("--require-coverage")
 	require.Zero(t, code, out)

@@ -51,6 +51,7 @@ type seedResult struct {
 	Busy      time.Duration      `json:"cpu_time"` // CPU time used by the run, in nanoseconds
 
 	Exceptions   exception.Uses `json:"exceptions,omitempty"`
+	Kinds        []string       `json:"kinds,omitempty"`   // see kindsOf
 	FirstIgnored string         `json:"ignored,omitempty"` // see cluster.Result
 	Later        bool           `json:"later,omitempty"`   // another check has failed before Failure
 	// Invalid is the reason why this binary cannot replay a saved failure, such as an option that was removed.
@@ -142,7 +143,7 @@ func runTask(t seedTask, p *profile, options string) *seedResult {
 	r := w.Run()
 	a := &seedResult{Seed: t.Seed, Failure: r.Failure, Hash: r.Hash, Disks: r.Disks, Decisions: len(r.Decisions),
 		Stats: r.Stats, Faults: r.Faults, Marks: r.Marks, Virtual: r.Virtual, Busy: cpuTime() - start,
-		Exceptions: r.Exceptions, FirstIgnored: r.FirstIgnored}
+		Exceptions: r.Exceptions, FirstIgnored: r.FirstIgnored, Kinds: kindsOf(w)}
 	if k := slices.IndexFunc(r.Also, func(f cluster.Failure) bool { return f.Check == t.Check }); k >= 0 {
 		a.Failure = &r.Also[k]
 		a.Later = true

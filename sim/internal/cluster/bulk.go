@@ -80,6 +80,9 @@ func (b *Bulk) update() command.Update {
 		key := fmt.Sprintf("p%04d", b.draw(2, b.W.Opts.Bulk))
 		return command.DeletePrefix{Prefix: key[:len(key)-1-b.draw(3, 4)]}
 	case 1:
+		if b.n%4 == 0 {
+			return command.RecordLoad{ID: 1, Source: "bulk", Done: uint64(b.n), Entries: 2 * uint64(b.n), Finished: b.n%12 == 0}
+		}
 		return command.Replace{Key: b.key(2)}
 	case 2:
 		return command.Set{Key: b.key(2), Value: b.value(3)}

@@ -394,6 +394,7 @@ func (n *Node) emit(out *replica.Output) bool {
 			w.Director.Sent(&out.Send[i])
 		}
 		w.Stats.Messages++
+		w.SentKinds[out.Send[i].Msg.Kind()] = true
 		if !w.Stranger.intercepts(n, &out.Send[i]) {
 			w.Net.Send(&out.Send[i])
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/internal/exception"
+	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 	"github.com/openvstorage/arakoon-go/sim/internal/simnet"
 )
 
@@ -52,6 +53,7 @@ type World struct {
 	inReadPause       bool     // a node is paused in the middle of a read
 	Counts            config.FaultCounts
 	Stats             Stats
+	SentKinds         [len(oracle.MessageNames)]bool // whether a node has sent a message, by core.MessageKind
 	Healed            bool
 	InQuietPeriod     bool          // faults have stopped only temporarily
 	KeepRunning       bool          // skip the final shutdown, so that a scenario can inspect the nodes

@@ -119,8 +119,26 @@ func (d *Digests) chain(i core.Instance) [16]byte {
 // Content returns the expected digest of the store's contents after instance i.
 func (d *Digests) Content(i core.Instance) [16]byte {
 	c := d.Reference.content(i)
-	sum := sha256.Sum256(slices.Concat(appendTotals(nil, c.entries, c.digest), c.mvcc, c.policy))
+	sum := sha256.Sum256(slices.Concat(appendTotals(nil, c.entries, c.digest), c.mvcc, c.loads, c.policy))
 	return [16]byte(sum[:16])
+}
+
+// encodeLoads returns the unfinished loads in the form that a checkpoint and its digest include.
+func encodeLoads(loads []kvstore.Load) (b []byte) {
+	if len(loads) == 0 {
+		return nil
+	}
+	le := binary.LittleEndian
+	b = le.AppendUint16([]byte{0x80}, uint16(len(loads)))
+	for _, l := range loads {
+		for _, n := range []uint64{l.ID, l.Done, l.Entries, uint64(l.Started), uint64(l.Updated)} {
+			b = le.AppendUint64(b, n)
+		}
+		for _, text := range []string{l.User, l.Source} {
+			b = append(le.AppendUint16(b, uint16(len(text))), text...)
+		}
+	}
+	return b
 }
 
 func appendTotals(b []byte, entries uint64, digest kvstore.Digest) []byte {

@@ -33,6 +33,7 @@ type Content struct {
 	entries uint64
 	digest  kvstore.Digest
 	policy  []byte // encoded users and roles
+	loads   []byte // encoded unfinished loads, which Scan omits because a view has none
 	mvcc    []byte // encoded entry count and digest of the MVCC store
 }
 
@@ -99,6 +100,7 @@ func (r *Reference) content(i core.Instance) Content {
 	if err != nil {
 		panic(err) // an in-memory store cannot have read errors
 	}
+	c.loads = encodeLoads(r.At(i).Loads())
 	if r.contents == nil {
 		r.contents = map[core.Instance]Content{}
 	}
