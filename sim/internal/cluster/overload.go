@@ -12,7 +12,7 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/workload"
 )
 
-// This file simulates overload (Options.Greedy). A heavy update only sets one small key, but its estimate,
+// This file simulates overload (Options.Greedy). A heavy update only changes one small key, but its estimate,
 // its measured work and the time to apply it are those of Options.HeavyWork. As with Bulk, no client reads
 // the keys.
 
@@ -35,9 +35,11 @@ type LoadClient struct {
 	Greedy bool
 	Heavy  bool // whether its updates are heavy
 
-	w      *World
-	id     int
-	random *choice.Stream
+	w       *World
+	id      int
+	random  *choice.Stream
+	updates workload.Workload
+	sent    uint32
 }
 
 func (w *World) beginOverload() {
@@ -52,6 +54,10 @@ func (w *World) beginOverload() {
 		c.w = w
 		c.id = k
 		c.random = choice.NamedStream(w.Seed, fmt.Sprint("load ", k))
+		kinds := choice.NamedStream(w.Seed, fmt.Sprint("updates of load ", k))
+		c.updates = workload.New(&w.Opts, func(_ choice.Identity, _ choice.DecisionKind, odds choice.Odds) int {
+			return kinds.Below(odds.Outcomes + 1)
+		})
 		w.Later(int64(w.Opts.Lease), c.send)
 	}
 }
@@ -62,10 +68,12 @@ func (c *LoadClient) send() {
 	if !c.Greedy {
 		n = w.Nodes[c.random.Below(len(w.Nodes))]
 	}
-	update := command.Set{Key: lightKey, Value: fmt.Appendf(nil, "%d.%d", c.id, w.Now)}
+	key := lightKey
 	if c.Heavy {
-		update.Key = heavyKey
+		key = heavyKey
 	}
+	c.sent++
+	update := c.updates.UpdateOf(key, uint8(c.id), c.sent)
 	r := &Request{Op: workload.Operation{Update: update}, Encoded: command.Encode(update), Node: n.Id(), Sent: w.Now}
 	r.AnyNode = true
 	r.Load = c

@@ -1,6 +1,10 @@
 package workload
 
-import "github.com/openvstorage/arakoon-go/kvstore/command"
+import (
+	"fmt"
+
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+)
 
 // mixed returns a sequence of random updates. One in three sequences ends with a failing assertion.
 // Random sequences cover combinations that the hand-written operations miss.
@@ -17,6 +21,16 @@ func (d *draw) mixed() Operation {
 		all = append(all, command.AssertExists{Key: "never written"})
 	}
 	return sequenceOf(all...)
+}
+
+// UpdateOf returns the n-th update of a client that uses only the given key. The update is unique, and its cost does
+// not depend on the other keys.
+func (wl Workload) UpdateOf(key string, client uint8, n uint32) command.Update {
+	d := &draw{Workload: wl, client: client, n: n}
+	value := fmt.Appendf(nil, "%d.%d", client, n)
+	set := command.Set{Key: key, Value: value}
+	return [...]command.Update{set, command.Confirm(set), command.Replace{Key: key, Wanted: command.Some(value)},
+		command.Sequence{Updates: []command.Update{anyStep[d.below(plainSteps)](d, key), set}}}[d.below(4)]
 }
 
 // anyStep lists the updates that a random sequence can contain. The first plainSteps entries affect

@@ -15,6 +15,7 @@
 // Each seed also checks these properties:
 //
 //   - No update is executed more often than it was sent, and the requests of a connection take effect in order.
+//   - An update that was refused is never executed.
 //   - Watches deliver their events in order, completely and without duplicates. No progress
 //     notification is ahead of its events.
 //   - Leases never expire early, and the holder of a lock keeps it until its lease ends.

@@ -225,6 +225,9 @@ func (a *actor) putEtcdKey(ctx context.Context, c *client.Client) error {
 	put := mvcc.Put{Key: a.key(), Value: []byte(a.value())}
 	request := mvcc.Encode(mvcc.Txn{Then: []mvcc.Request{put}})
 	encoded, err := c.Admin().UpdateMVCC(ctx, request)
+	if err != nil && !errors.Is(err, client.ErrOutcomeUnknown) {
+		a.w.addCheck(func(v *verifier) { v.checkNeverWritten(put.Value, fmt.Sprint("a put of ", a.name), err) })
+	}
 	if a.w.served(wire.OpLoad, err) == nil {
 		result, err := mvcc.DecodeResult(encoded)
 		a.observe(begin, linearizable, fmt.Sprintf("a put of the etcd key %q at revision %d", put.Key, result.Revision),
@@ -276,16 +279,16 @@ func newEtcdWorker(a *actor, cli *clientv3.Client) *etcdWorker {
 	return &etcdWorker{actor: a, kv: clientv3.RetryKVClient(cli)}
 }
 
-func (k *etcdWorker) step(ctx context.Context) (err error) {
-	switch k.IntN(12) {
+func (k *etcdWorker) step(ctx context.Context) error { return pick(k.actor, k.update, k.read)(ctx) }
+
+func (k *etcdWorker) update(ctx context.Context) (err error) {
+	switch k.IntN(6) {
 	case 0, 1, 2:
 		_, err = k.kv.Put(ctx, k.put(k.key()))
 	case 3:
 		_, err = k.kv.DeleteRange(ctx, k.delete(k.dataSpan()))
-	case 4, 5:
-		_, err = k.kv.Txn(ctx, k.txn(k.Perm(dataKeys), true))
 	default:
-		return k.read(ctx)
+		_, err = k.kv.Txn(ctx, k.txn(k.Perm(dataKeys), true))
 	}
 	return err
 }

@@ -98,14 +98,14 @@ func (w *world) startPatientWriter() {
 		return
 	}
 	n := pick(a, w.nodes...)
-	cli := a.etcd(app, onNode(n))
+	k := newEtcdWorker(a, a.etcd(app, onNode(n)))
 	w.workers.Go(func() {
 		time.Sleep(a.upTo(faultTime / 2))
 		w.c.Partition(9*leasePeriod, n.Name)
 		time.Sleep(2 * leasePeriod)
 		ctx, cancel := context.WithTimeout(w.working, 7*leasePeriod+a.upTo(leasePeriod))
 		defer cancel()
-		_, _ = cli.Put(ctx, a.key(), a.value()) // package history checks the outcome
+		_ = k.update(ctx) // package history checks the outcome
 	})
 }
 

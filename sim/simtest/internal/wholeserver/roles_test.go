@@ -28,7 +28,7 @@ var guestRole = clusterinfo.Grant{Role: clusterinfo.RoleRead, Prefix: dataPrefix
 
 // startRoles starts an admin who grants and revokes the roles of the guest on both ports, and guests who read.
 // Package history verifies that the guest had the role in the state that each read has returned.
-// The guests also send requests that none of their roles ever allows.
+// The guests also send requests that none of their roles ever allows, and random updates.
 func (w *world) startRoles() {
 	a := w.newActor("admin")
 	root := a.native(admin)
@@ -47,7 +47,7 @@ func (w *world) startRoles() {
 			if native.chance(3) {
 				return native.trespass(ctx, nativeClient)
 			}
-			return native.nativeRead(ctx, nativeClient)
+			return pick(native.actor, native.nativeRead, native.nativeRead, native.nativeCall)(ctx, nativeClient)
 		})
 	})
 
@@ -59,7 +59,7 @@ func (w *world) startRoles() {
 			if k.chance(3) {
 				return k.trespass(ctx, cli)
 			}
-			return k.read(ctx)
+			return pick(k.actor, k.read, k.read, k.step)(ctx)
 		})
 	})
 }

@@ -1,6 +1,7 @@
 package wholeserver
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"maps"
@@ -14,6 +15,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	electionpb "go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
@@ -276,6 +278,18 @@ func (v *verifier) checkRefusal(c *history.Call) {
 	})
 }
 
+// checkNeverWritten requires that no etcd key has ever had the unique value of a refused call. Package history does the
+// same for the updates that it records.
+func (v *verifier) checkNeverWritten(value []byte, call string, refusal error) {
+	for revision := range v.model.Revision() {
+		for _, e := range v.model.Events(revision + 1) {
+			if bytes.Equal(e.Entry.Value, value) {
+				v.errorf("refusal: %s failed with %q, but revision %d has written its value", call, refusal, revision+1)
+			}
+		}
+	}
+}
+
 // isNodeID reports whether a node may put id in a header. A node whose log does not list it uses the hash of its name.
 func (v *verifier) isNodeID(id uint64) bool {
 	for _, n := range v.nodes {
@@ -303,6 +317,10 @@ func (v *verifier) checkExchange(x *exchange) {
 		}
 	case "Lock", "Campaign":
 		v.checkWait(x)
+	case "Proclaim":
+		if isRefusal(x.err) || status.Convert(x.err).Message() == notLeader {
+			v.checkNeverWritten(x.sent[0].Message.(*electionpb.ProclaimRequest).Value, x.String(), x.err)
+		}
 	case "Observe":
 		v.checkObserver(x)
 	case "Snapshot":
