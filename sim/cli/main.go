@@ -21,6 +21,7 @@
 //	runner.go, process.go, worker.go   running seeds in worker processes
 //	watchdog.go, memory.go             ending a worker that hangs or uses too much memory
 //	tally.go, cost.go, targets.go      the results, their CPU time, and the coverage targets
+//	kinds.go                           the targets for the kinds of messages and updates
 //	explain.go                         shrinking and reporting the failures
 //	summary.go, reportfiles.go         progress lines, summaries and report files
 //	merge.go                           merge, which combines the reports of several shards
