@@ -31,6 +31,7 @@ type tally struct {
 	exceptions   exception.Runs    // includes the focused runs
 	kinds        map[string]uint64 // runs by the kinds of their messages and updates, including the focused runs
 	searchCounts                   // includes the focused runs
+	reach
 
 	// These slices hold one value per seed, for computing medians.
 	events, elections, powerLosses []uint64
@@ -51,6 +52,8 @@ type failedSeed struct {
 // add records the result of one run. twice specifies whether the seed was run a second time.
 func (t *tally) add(a *seedResult, twice bool) {
 	t.cost.add(a)
+	t.Recoveries.add(a.Recoveries)
+	t.addCombinations(a.Combinations)
 	t.Searches += a.Stats.Searches
 	t.Undecided += a.Stats.Undecided
 	t.exceptions = t.exceptions.With(a.Exceptions)
