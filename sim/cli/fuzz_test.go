@@ -92,7 +92,7 @@ func TestFuzzCountsFaultsAndRunsSeedsTwice(t *testing.T) {
 	require.Equal(t, `# fuzz --profile smoke --options "" --shard "" --from 1 --seeds `+fmt.Sprint(seeds), header)
 	require.Regexp(t, `^ +1 hash=\w{16} disks=\w{16}\n( +\d+ hash=\w{16} disks=\w{16}\n){10,}$`, runs)
 	require.Regexp(t, `^fuzz profile=smoke `+counts+` events=\d+ virtual=\d+\.\d+s failures=0 uncovered=skipped `, lastLine(out))
-	require.Equal(t, 8, strings.Count(out, "\n"), "a short passing run prints eight lines")
+	require.Equal(t, 10, strings.Count(out, "\n"), "a short passing run prints ten lines")
 	require.Regexp(t, `\nsearches for a linearization: .*[1-9]`, out)
 	require.Regexp(t, `\nruns per exception: .* lost-records=[1-9]`, out)
 	require.Regexp(t, `\ndisks and members: wipe=[1-9].* add=[1-9].* replace=[1-9]`, out)

@@ -20,8 +20,11 @@
 //	profile.go, seeds.go               the named sets of defaults, and the queue of seeds
 //	runner.go, process.go, worker.go   running seeds in worker processes
 //	watchdog.go, memory.go             ending a worker that hangs or uses too much memory
+//	hugepages_linux.go                 making the heap of a worker faster
+//	hugepages_other.go                 the same function for other systems
 //	tally.go, cost.go, targets.go      the results, their CPU time, and the coverage targets
 //	kinds.go                           the targets for the kinds of messages and updates
+//	reach.go                           the times of recoveries, and the combinations of unusual conditions
 //	explain.go                         shrinking and reporting the failures
 //	summary.go, reportfiles.go         progress lines, summaries and report files
 //	merge.go                           merge, which combines the reports of several shards
@@ -34,6 +37,7 @@
 // Other commands:
 //
 //	mutants.go, mutants_seek.go        verifying that each injected bug is detected, and finding a seed for it
+//	yield.go                           counting the rare bugs that fresh seeds find
 //	inject.go, inject_off.go           enabling injected bugs, in builds with and without the mutants tag
 //	scenarios.go                       running the scripted scenarios
 //	explore.go                         exploring all interleavings of a small cluster

@@ -21,9 +21,9 @@ type reach struct {
 // recoveryTimes counts recoveries by their duration, in quarters of a lease period.
 type recoveryTimes map[int]uint64
 
-func (r *recoveryTimes) add(periods []float64) {
-	for _, p := range periods {
-		r.merge(recoveryTimes{int(math.Ceil(4 * p)): 1})
+func (r *recoveryTimes) add(times []int) {
+	for _, quarters := range times {
+		r.merge(recoveryTimes{quarters: 1})
 	}
 }
 

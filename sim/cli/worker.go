@@ -49,8 +49,8 @@ type seedResult struct {
 	Virtual   int64              `json:"virtual"`  // simulated time in nanoseconds
 	Busy      time.Duration      `json:"cpu_time"` // CPU time used by the run, in nanoseconds
 
-	Recoveries   []float64 `json:"recoveries,omitempty"`   // see cluster.Result
-	Combinations []uint64  `json:"combinations,omitempty"` // see cluster.Result
+	Recoveries   []int    `json:"recoveries,omitempty"`   // see cluster.Result
+	Combinations []uint64 `json:"combinations,omitempty"` // see cluster.Result
 
 	Exceptions   exception.Uses `json:"exceptions,omitempty"`
 	Kinds        []string       `json:"kinds,omitempty"`   // see kindsOf

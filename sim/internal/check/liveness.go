@@ -126,7 +126,8 @@ func (l *liveness) Probe() {
 	if l.acked && missing == "" && stalled == "" && l.idle() && !l.hasOldJobs() && w.Now > w.Net.LateUntil {
 		if !l.recovered {
 			l.recovered = true
-			w.Recoveries = append(w.Recoveries, float64(w.Now-l.from)/float64(longestPeriod(w)))
+			period := longestPeriod(w)
+			w.Recoveries = append(w.Recoveries, int((4*(w.Now-l.from)+period-1)/period))
 		}
 		if l.awaitsArchive() || l.awaitsSizes() {
 			l.W.ScheduleProbe()

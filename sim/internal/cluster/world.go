@@ -43,7 +43,7 @@ type World struct {
 	Budget      LossBudget
 	Coverage    coverage
 	Durations   Durations
-	Recoveries  []float64 // see Result
+	Recoveries  []int // see Result
 	aim         aim
 
 	faults            *Faults
@@ -279,8 +279,8 @@ type Result struct {
 	Director Director `json:"-"`
 
 	Exceptions exception.Uses // violations that the checks have waived
-	// Recoveries holds the time from the end of the faults until each recovery, in lease periods.
-	Recoveries []float64
+	// Recoveries holds the time from the end of the faults until each recovery, rounded up to quarters of a lease period.
+	Recoveries []int
 	// Combinations lists the distinct values of replica.Replica.Unusual with several bits that a node has had.
 	Combinations []uint64
 }

@@ -270,8 +270,8 @@ func (s *Stage) Converge() {
 	}
 	s.Heal()
 	s.RunUntil(cluster.Never)
-	if s.OK() && len(s.Recoveries) > 0 && slices.Max(s.Recoveries) > recoveryBound {
-		s.Failf("the cluster needed %.1f lease periods to recover, but a scenario allows %d", slices.Max(s.Recoveries), recoveryBound)
+	if s.OK() && len(s.Recoveries) > 0 && slices.Max(s.Recoveries) > 4*recoveryBound {
+		s.Failf("the cluster needed at least %d lease periods to recover, but a scenario allows only %d", slices.Max(s.Recoveries)/4, recoveryBound)
 	}
 }
 
