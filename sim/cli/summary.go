@@ -62,7 +62,8 @@ type sweepResults struct {
 	searchCounts // includes the focused runs
 	reach
 
-	Exceptions exception.Runs `json:"runs_per_exception"` // includes the focused runs
+	Exceptions exception.Runs    `json:"runs_per_exception"`      // includes the focused runs
+	Kinds      map[string]uint64 `json:"runs_per_kind,omitempty"` // includes the focused runs
 
 	Failures []outcome       `json:"failures"`
 	Groups   []failureGroup  `json:"groups"`
@@ -176,6 +177,7 @@ func (h *fuzzer) summary(interrupted bool) *summary {
 		s.Error = h.err.Error()
 	}
 	s.Exceptions = h.exceptions
+	s.Kinds = h.kinds
 	s.searchCounts = h.searchCounts
 	s.reach = h.reach
 	for _, f := range config.Faults() {

@@ -49,10 +49,11 @@ type seedResult struct {
 	Virtual   int64              `json:"virtual"`  // simulated time in nanoseconds
 	Busy      time.Duration      `json:"cpu_time"` // CPU time used by the run, in nanoseconds
 
-	Recoveries   []float64 `json:"recoveries,omitempty"`   // see cluster.Result
-	Combinations []uint64  `json:"combinations,omitempty"` // see cluster.Result
+	Recoveries   []int    `json:"recoveries,omitempty"`   // see cluster.Result
+	Combinations []uint64 `json:"combinations,omitempty"` // see cluster.Result
 
 	Exceptions   exception.Uses `json:"exceptions,omitempty"`
+	Kinds        []string       `json:"kinds,omitempty"`   // see kindsOf
 	FirstIgnored string         `json:"ignored,omitempty"` // see cluster.Result
 	Later        bool           `json:"later,omitempty"`   // another check has failed before Failure
 	// Invalid is the reason why this binary cannot replay a saved failure, such as an option that was removed.
@@ -147,7 +148,8 @@ func runTask(t seedTask, p *profile, options string) *seedResult {
 	r := w.Run()
 	a := &seedResult{Seed: t.Seed, Failure: r.Failure, Hash: r.Hash, Disks: r.Disks, Decisions: len(r.Decisions),
 		Stats: r.Stats, Faults: r.Faults, Marks: r.Marks, Virtual: r.Virtual, Busy: cpuTime() - start,
-		Exceptions: r.Exceptions, FirstIgnored: r.FirstIgnored, Recoveries: r.Recoveries, Combinations: r.Combinations}
+		Exceptions: r.Exceptions, FirstIgnored: r.FirstIgnored, Recoveries: r.Recoveries, Combinations: r.Combinations,
+		Kinds: kindsOf(w)}
 	if k := slices.IndexFunc(r.Also, func(f cluster.Failure) bool { return f.Check == t.Check }); k >= 0 {
 		a.Failure = &r.Also[k]
 		a.Later = true

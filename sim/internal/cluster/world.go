@@ -11,6 +11,7 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/internal/exception"
+	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 	"github.com/openvstorage/arakoon-go/sim/internal/simnet"
 )
 
@@ -42,7 +43,7 @@ type World struct {
 	Budget      LossBudget
 	Coverage    coverage
 	Durations   Durations
-	Recoveries  []float64 // see Result
+	Recoveries  []int // see Result
 	aim         aim
 
 	faults            *Faults
@@ -54,6 +55,7 @@ type World struct {
 	inReadPause       bool     // a node is paused in the middle of a read
 	Counts            config.FaultCounts
 	Stats             Stats
+	SentKinds         [len(oracle.MessageNames)]bool // whether a node has sent a message, by core.MessageKind
 	Healed            bool
 	InQuietPeriod     bool          // faults have stopped only temporarily
 	KeepRunning       bool          // skip the final shutdown, so that a scenario can inspect the nodes
@@ -277,8 +279,8 @@ type Result struct {
 	Director Director `json:"-"`
 
 	Exceptions exception.Uses // violations that the checks have waived
-	// Recoveries holds the time from the end of the faults until each recovery, in lease periods.
-	Recoveries []float64
+	// Recoveries holds the time from the end of the faults until each recovery, rounded up to quarters of a lease period.
+	Recoveries []int
 	// Combinations lists the distinct values of replica.Replica.Unusual with several bits that a node has had.
 	Combinations []uint64
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/rare"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
@@ -238,4 +239,12 @@ func TestShrinkKeepsTheDeclarationOfDriftingClocks(t *testing.T) {
 	s, err := shrink(rec, Budget{}, failsIf(func(r *Recording) bool { return r.Options.ClockError == config.MaxClockError }))
 	require.NoError(t, err)
 	require.True(t, s.Options.Drift)
+}
+
+func TestShrinkKeepsOnlyTheNecessaryRareSites(t *testing.T) {
+	rec := noise()
+	rec.Options.Rare = 1<<rare.FirstOfPorts - 1
+	s, err := shrink(rec, Budget{}, failsIf(func(r *Recording) bool { return r.Options.Rare.Has(rare.Queries) }))
+	require.NoError(t, err)
+	require.Equal(t, "queries", s.Options.Rare.String())
 }

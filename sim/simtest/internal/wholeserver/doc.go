@@ -15,6 +15,7 @@
 // Each seed also checks these properties:
 //
 //   - No update is executed more often than it was sent, and the requests of a connection take effect in order.
+//   - An update that was refused is never executed.
 //   - Watches deliver their events in order, completely and without duplicates. No progress
 //     notification is ahead of its events.
 //   - Leases never expire early, and the holder of a lock keeps it until its lease ends.
@@ -43,8 +44,10 @@
 //	lease_test.go      leases
 //	lock_test.go       locks and elections
 //	roles_test.go      users whose roles change, forbidden requests, logins, and an intruder
+//	auth_test.go       changes of users and roles through etcd's API
 //	stale_test.go      connections that outlive their master or their token
 //	outcome_test.go    invalid updates, and the errors that must reach a client
 //	operator_test.go   admin requests, snapshots and backups
+//	coverage_test.go   the calls and commands that a sweep must use
 //	mutants_test.go    the injected bugs that the checks must find
 package wholeserver

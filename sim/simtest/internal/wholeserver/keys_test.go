@@ -17,6 +17,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/model/revisions"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/wire"
 	"github.com/openvstorage/arakoon-go/sim/simtest/internal/history"
 )
 
@@ -202,7 +203,7 @@ func (a *actor) scanBulk(ctx context.Context, c *client.Client) error {
 // readAtLeast reads a key on any node that has reached the master's log index, or a slightly higher one.
 func (a *actor) readAtLeast(ctx context.Context, c *client.Client) error {
 	index, err := c.GetTxID(ctx, "")
-	if err != nil {
+	if a.w.served(wire.OpGetTxID, err) != nil {
 		return err
 	}
 	index += pick[client.LogIndex](a, 0, 0, 1)
@@ -224,7 +225,10 @@ func (a *actor) putEtcdKey(ctx context.Context, c *client.Client) error {
 	put := mvcc.Put{Key: a.key(), Value: []byte(a.value())}
 	request := mvcc.Encode(mvcc.Txn{Then: []mvcc.Request{put}})
 	encoded, err := c.Admin().UpdateMVCC(ctx, request)
-	if err == nil {
+	if err != nil && !errors.Is(err, client.ErrOutcomeUnknown) {
+		a.w.addCheck(func(v *verifier) { v.checkNeverWritten(put.Value, fmt.Sprint("a put of ", a.name), err) })
+	}
+	if a.w.served(wire.OpLoad, err) == nil {
 		result, err := mvcc.DecodeResult(encoded)
 		a.observe(begin, linearizable, fmt.Sprintf("a put of the etcd key %q at revision %d", put.Key, result.Revision),
 			func(s state) bool {
@@ -242,7 +246,7 @@ func (a *actor) getEtcdKeys(ctx context.Context, c *client.Client) error {
 	begin := a.w.host.Now()
 	query := mvcc.Range{Span: a.dataSpan()}
 	encoded, err := c.Admin().QueryMVCC(ctx, mvcc.Encode(query))
-	if err == nil {
+	if a.w.served(wire.OpMVCCQuery, err) == nil {
 		result, err := mvcc.DecodeResult(encoded)
 		a.observe(begin, linearizable,
 			fmt.Sprintf("a read of the etcd keys %v at revision %d", query.Span, result.Revision), func(s state) bool {
@@ -275,16 +279,16 @@ func newEtcdWorker(a *actor, cli *clientv3.Client) *etcdWorker {
 	return &etcdWorker{actor: a, kv: clientv3.RetryKVClient(cli)}
 }
 
-func (k *etcdWorker) step(ctx context.Context) (err error) {
-	switch k.IntN(12) {
+func (k *etcdWorker) step(ctx context.Context) error { return pick(k.actor, k.update, k.read)(ctx) }
+
+func (k *etcdWorker) update(ctx context.Context) (err error) {
+	switch k.IntN(6) {
 	case 0, 1, 2:
 		_, err = k.kv.Put(ctx, k.put(k.key()))
 	case 3:
 		_, err = k.kv.DeleteRange(ctx, k.delete(k.dataSpan()))
-	case 4, 5:
-		_, err = k.kv.Txn(ctx, k.txn(k.Perm(dataKeys), true))
 	default:
-		return k.read(ctx)
+		_, err = k.kv.Txn(ctx, k.txn(k.Perm(dataKeys), true))
 	}
 	return err
 }

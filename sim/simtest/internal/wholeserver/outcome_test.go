@@ -40,8 +40,8 @@ var requiredErrors = []string{
 	client.ErrDenied.Error(),
 }
 
-// seedsForErrors is the number of seeds from which a test requires all of requiredErrors.
-const seedsForErrors = 150
+// seedsForCoverage is the number of seeds from which a test requires all of requiredErrors and entryPoints.
+const seedsForCoverage = 150
 
 // errorTally counts the updates that have ended with each of requiredErrors, over all seeds of a test.
 type errorTally struct {
@@ -63,7 +63,7 @@ func (e *errorTally) add(calls []*history.Call) {
 func (e *errorTally) check(t *testing.T) {
 	for _, text := range requiredErrors {
 		t.Logf("%6d updates ended with %q", e.counts[text], text)
-		if e.counts[text] == 0 && e.seeds >= seedsForErrors {
+		if e.counts[text] == 0 && e.seeds >= seedsForCoverage {
 			t.Errorf("coverage: no update ended with %q in %d seeds", text, e.seeds)
 		}
 	}
@@ -98,14 +98,14 @@ func (w *world) startPatientWriter() {
 		return
 	}
 	n := pick(a, w.nodes...)
-	cli := a.etcd(app, onNode(n))
+	k := newEtcdWorker(a, a.etcd(app, onNode(n)))
 	w.workers.Go(func() {
 		time.Sleep(a.upTo(faultTime / 2))
 		w.c.Partition(9*leasePeriod, n.Name)
 		time.Sleep(2 * leasePeriod)
 		ctx, cancel := context.WithTimeout(w.working, 7*leasePeriod+a.upTo(leasePeriod))
 		defer cancel()
-		_, _ = cli.Put(ctx, a.key(), a.value()) // package history checks the outcome
+		_ = k.update(ctx) // package history checks the outcome
 	})
 }
 
