@@ -95,7 +95,7 @@ func TestFuzzCountsFaultsAndRunsSeedsTwice(t *testing.T) {
 	require.Equal(t, 10, strings.Count(out, "\n"), "a short passing run prints ten lines")
 	require.Regexp(t, `\nsearches for a linearization: .*[1-9]`, out)
 	require.Regexp(t, `\nruns per exception: .* lost-records=[1-9]`, out)
-	require.Regexp(t, `\ndisks and members: wipe=[1-9].* add=[1-9].* replace=[1-9]`, out)
+	require.Regexp(t, `\ndisks and members: wipe=[1-9].* add=[1-9].* remove=[1-9]`, out)
 	require.Contains(t, errs, "--from 1,")
 }
 

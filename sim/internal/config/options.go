@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/core/rare"
+	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 )
 
 // Options holds the parameters of one run. Together with the seed, they determine the run
