@@ -47,7 +47,7 @@ func TestMutantsTakeTheRunOfTheTable(t *testing.T) {
 	t.Setenv(actEnv, "main")
 	code, out, _ := call(t, "mutants", "vote-before-sync")
 	require.Zero(t, code, out)
-	require.Regexp(t, `^mutants injected=1 detected=1 seconds=\d+$`, lastLine(out))
+	require.Regexp(t, `^mutants injected=1 detected=1 by_seeds=\d by_explorer=0 by_handwritten=\d seconds=\d+$`, lastLine(out))
 
 	file := filepath.Join(t.TempDir(), "bugs.go")
 	b := bug{Name: "vote-before-sync", Run: "scenario read-only", Checks: "durable-before-send"}
@@ -128,4 +128,12 @@ func TestFuzzCanarySucceedsOnlyIfItsBugIsFound(t *testing.T) {
 	code, out, errs := call(t, "fuzz", "smoke:1", "--seeds", "1", "--canary", "--inject", "vote-before-sync")
 	require.Equal(t, exitCoverage, code, out)
 	require.Contains(t, errs, "also fails without the injected bug")
+}
+
+func TestMutantsYieldAttributesEachFailureToItsBug(t *testing.T) {
+	code, out, errs := call(t, "yield", "--cpu", "1ns", "--from", "1", "--profile", "smoke", "vote-before-sync", "meta-read-once")
+	require.Zero(t, code, errs)
+	require.Contains(t, out, "found  vote-before-sync in 1 run")
+	require.Contains(t, out, "missed meta-read-once")
+	require.Contains(t, lastLine(out), "yield injected=2 found=1 unrelated=0 ")
 }

@@ -55,8 +55,31 @@ type mutants struct {
 	seek     int    // number of seeds to search if a bug is not detected
 	table    string // path of the bug table, which --seek updates
 	out      io.Writer
-	mu       sync.Mutex // guards out, detected and the table file
+	mu       sync.Mutex // guards out, the counters and the table file
 	detected int
+	finders  [finderEnd]int // counts the detected bugs
+}
+
+// A finder is the kind of run that the table lists for a bug. A guarantee that only handwritten runs test may be a gap
+// in the seeds.
+type finder uint8
+
+const (
+	bySeeds finder = iota // a seed, a schedule that was shrunk from one, or a command that runs random histories
+	byExplorer
+	byHandwritten // a test or a scenario
+	finderEnd
+)
+
+func (b *bug) finder() finder {
+	switch kind, _, _ := strings.Cut(b.Run, " "); kind {
+	case "test", "e2e", "scenario", "power":
+		return byHandwritten
+	case "explorer":
+		return byExplorer
+	default:
+		return bySeeds
+	}
 }
 
 func mutantsCommand() *cobra.Command {
@@ -101,7 +124,8 @@ func (m *mutants) run(ctx context.Context, names []string) error {
 	if err := work.Wait(); err != nil {
 		return err
 	}
-	fmt.Fprintf(m.out, "mutants injected=%d detected=%d seconds=%.0f\n", len(bugs), m.detected, time.Since(start).Seconds())
+	fmt.Fprintf(m.out, "mutants injected=%d detected=%d by_seeds=%d by_explorer=%d by_handwritten=%d seconds=%.0f\n", len(bugs),
+		m.detected, m.finders[bySeeds], m.finders[byExplorer], m.finders[byHandwritten], time.Since(start).Seconds())
 	if m.detected < len(bugs) {
 		return exitError(exitCoverage)
 	}
@@ -159,6 +183,7 @@ func (m *mutants) verify(ctx context.Context, b bug) error {
 	defer m.mu.Unlock()
 	if b.detectedBy(fired) {
 		m.detected++
+		m.finders[b.finder()]++
 	}
 	_, err = fmt.Fprintf(m.out, "%-8s %-26s %4.1fs  %-30s %s\n", word, b.Name, time.Since(start).Seconds(), b.Run, strings.Join(fired, ","))
 	return err

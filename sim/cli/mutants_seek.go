@@ -4,19 +4,18 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"strconv"
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
 // seekSeed searches m.seek seeds for a run that detects the bug b, skipping seeds that also fail without
-// the bug. If the table lists a focused run, it searches the runs with the same focus. It returns the run,
+// the bug. If the table lists a focused run, it searches the runs with the same focus and profile. It returns the run,
 // in the format of the bug table, and the checks that failed. The run is "" if no seed detects the bug.
 func (m *mutants) seekSeed(ctx context.Context, b bug) (run string, fired []string) {
-	listed, _ := strconv.ParseUint(strings.TrimPrefix(b.Run, "seed "), 10, 64) // 0 for another kind of run
+	listed, _ := parseRunID(strings.TrimPrefix(b.Run, "seed ")) // zero for another kind of run
 	for k := 1; k <= m.seek && ctx.Err() == nil; k++ {
-		b.Run = fmt.Sprintf("seed %d", config.SameFocus(listed, uint64(k)))
+		b.Run = "seed " + runID{listed.profile, config.SameFocus(listed.seed, uint64(k))}.String()
 		fired, err := b.run(ctx, b.Name)
 		if err != nil || !b.detectedBy(fired) {
 			continue

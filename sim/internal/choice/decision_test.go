@@ -94,3 +94,14 @@ func TestNamedStreamsAreIndependent(t *testing.T) {
 	require.NotEqual(t, NamedStream(1, "a").Next(), NamedStream(1, "b").Next())
 	require.NotEqual(t, NamedStream(1, "a").Next(), NamedStream(2, "a").Next())
 }
+
+func TestRandomPrefersTheFavouredOutcomesButKeepsTheOthers(t *testing.T) {
+	odds := Always(5)
+	odds.Favoured = 1<<2 | 1<<5
+	random := NewRandom(1)
+	var counts [6]int
+	for n := range uint32(15_000) {
+		counts[random.Choose(Identity{Kind: DecideFaultTarget, N: n}, odds)]++
+	}
+	require.InDeltaSlice(t, []int{0, 1000, 6000, 1000, 1000, 6000}, counts[:], 200)
+}

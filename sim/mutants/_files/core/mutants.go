@@ -10,7 +10,7 @@ type Bug int
 // BugInfo describes an injected bug. It is one row of the table in bugs.go.
 type BugInfo struct {
 	Name string // the name to pass to Inject
-	// Run specifies the run that detects the bug. It is "seed N", "schedule", "scenario NAME",
+	// Run specifies the run that detects the bug. It is "seed [PROFILE:]N", "schedule", "scenario NAME",
 	// "explorer BOUNDS", "test NAME [PACKAGE]", "e2e NAME SUITE", "server" (see ServerBugs), or
 	// the arguments of an arakoon-sim command.
 	Run string
