@@ -98,6 +98,16 @@ func TestPrepare_IsSentOnlyAfterTheOwnPromiseIsDurable(t *testing.T) {
 	require.Equal(t, ask.B, s.eff.State.Promised)
 }
 
+func TestPrepare_IsNotQueuedAgainWhileTheDiskIsSlow(t *testing.T) {
+	n := newSolo(t, Restored{}).n
+	n.cfg.DiskTimeout = 8 * testLease
+	n.campaignNow()
+	for range 10 {
+		require.Nil(t, sent[*Prepare](n.Step(n.now.Add(n.election.retryInterval), Tick{}).SendAfterSync))
+	}
+	require.Equal(t, RoleCandidate, n.Role())
+}
+
 func TestPreVote_HasNoDurableEffect(t *testing.T) {
 	s := newSolo(t, Restored{})
 	s.hear(1, &PreVote{B: b1, From: 1})
