@@ -123,12 +123,15 @@ func (l *liveness) Probe() {
 	w.Disaster.Assist()
 	missing := l.missing()
 	stalled := l.silentlyStalled()
-	if l.acked && missing == "" && stalled == "" && l.idle() && !l.hasOldJobs() && w.Now > w.Net.LateUntil {
-		if !l.recovered {
-			l.recovered = true
-			period := longestPeriod(w)
-			w.Recoveries = append(w.Recoveries, int((4*(w.Now-l.from)+period-1)/period))
-		}
+	converged := l.acked && missing == "" && stalled == "" && l.idle() && !l.hasOldJobs() && w.Now > w.Net.LateUntil
+	if converged {
+		l.recordRecovery()
+	}
+	// This wait depends on the TTL, and therefore does not count as a part of the recovery.
+	if missing == "" && w.Truth.ClientLeases.LongestTTL() > 0 {
+		missing = "an abandoned client lease has not expired"
+	}
+	if converged && missing == "" {
 		if l.awaitsArchive() || l.awaitsSizes() {
 			l.W.ScheduleProbe()
 			return
@@ -146,6 +149,15 @@ func (l *liveness) Probe() {
 	w.Assist()
 	l.submitMarker()
 	l.W.ScheduleProbe()
+}
+
+// recordRecovery adds the time since the last fault to the results of the run, once for each recovery.
+func (l *liveness) recordRecovery() {
+	if !l.recovered {
+		l.recovered = true
+		period := longestPeriod(l.W)
+		l.W.Recoveries = append(l.W.Recoveries, int((4*(l.W.Now-l.from)+period-1)/period))
+	}
 }
 
 // pollQuiescence waits until the idle cluster has been observed for long enough and then runs the
@@ -245,9 +257,6 @@ func (l *liveness) missing() string {
 	}
 	if !l.acked {
 		lacks = append(lacks, "no update was committed")
-	}
-	if w.Truth.ClientLeases.LongestTTL() > 0 {
-		lacks = append(lacks, "an abandoned client lease has not expired")
 	}
 	top := l.requiredApplied()
 	for _, n := range l.required() {
