@@ -29,7 +29,7 @@ func TestSampledTracesContainEveryAction(t *testing.T) {
 		require.Nil(t, r.Failure, "seed %d", seed)
 		run, err := trace.Lines()
 		require.NoError(t, err, "seed %d", seed)
-		require.LessOrEqual(t, run.Instances, 100)
+		require.LessOrEqual(t, run.Instances, 100, "seed %d", seed)
 		sizes[[2]int{run.Nodes, run.Voters}] = true
 		all.Crashes += run.Crashes
 		all.Elections += run.Elections

@@ -31,6 +31,7 @@ func SpecOptions(seed uint64) Options {
 	o.Rates[FaultRollbackMost] = 0
 	o.Rates[FaultLoseMost] = 0
 	o.Rates[FaultIOError] = 0
+	o.Aim = false // one of its faults replaces a disk
 	o.MVCCClients = 0
 	o.LockContenders = 0
 	o.Drift = false
@@ -50,7 +51,8 @@ func SpecOptions(seed uint64) Options {
 	o.Alpha = 0
 	o.Delta = 0
 	o.Users = 0
-	// Waiting for client leases and long timeouts would only lengthen the trace.
+	// Waiting for client leases, long timeouts and the end of a dispute would only lengthen the trace.
+	o.Diverge = 0
 	o.LeaseHolders = 0
 	o.DiskTimeout = 0
 	specPresets[s.Below(len(specPresets))](&o, s)
