@@ -241,14 +241,14 @@ func (n *Node) noteArrival(env *Envelope) {
 // when the operator emptied the disk.
 //
 // A new disk may already have the genesis, and entries too, from a peer that lists it or has missed the removal of
-// its name. Only a log that has reached protocol version 9 tells such a disk from a removed one.
+// its name. From protocol version 9, the checks above tell such a disk from a removed one, however old its log is. They
+// miss only a learner that was removed under an earlier version. Refusing every old log instead would keep a new
+// member out for ever.
 func (n *Node) isNewDisk(env *Envelope) bool {
 	if env.HeldID != 0 || slices.Contains(n.members.Retired, env.FromInc) {
 		return false
 	}
-	_, since := n.Version()
-	provablyNew := n.guardsPlaces() && (env.Branch.Commit == 0 || env.Branch.Commit >= since)
-	return env.Cluster.IsZero() || env.Cluster == n.Cluster() && (provablyNew || !n.Excludes(env.From))
+	return env.Cluster.IsZero() || env.Cluster == n.Cluster() && (n.guardsPlaces() || !n.Excludes(env.From))
 }
 
 // arrivedVoters returns the running learners that were added as voters. Like returning voters, they wait while an

@@ -148,6 +148,35 @@ func TestReservation_ARemovedNodeReturnsOnlyWithAnEmptyDisk(t *testing.T) {
 	require.EqualValues(t, 7, c.elect().node.Membership().ListedIDOf(h.name()))
 }
 
+func TestReservation_AdmitsANewDiskThatHasCopiedALogFromBeforeVersion9(t *testing.T) {
+	c := newClusterOf(t, RuleMajority, nil)
+	for _, name := range []string{"a", "b", "c", "d", "e"} {
+		h := c.boot(name, "a b c d e")
+		h.cfg.MaxVersion = placesSince - 1
+		c.start(h)
+	}
+	c.update()
+	outdated, h := c.followers()[0], c.followers()[1]
+	c.isolate(outdated)
+	for k := range c.hosts {
+		c.restartWithVersion(k, placesSince)
+	}
+	outdated.down = true
+	c.connectAll()
+	c.must(MemberOpRemove, outdated.name(), "") // it would otherwise hold the version back
+	c.until("version 9", 20*testLease, func() bool { return c.elect().node.guardsPlaces() })
+	c.must(MemberOpRemove, h.name(), "")
+	c.callSucceeds(c.elect(), reservationOf(7, h.name(), true))
+
+	c.isolate(outdated, h)
+	c.start(outdated)
+	c.newDisk(h)
+	c.until("the old log", 10*testLease, func() bool { return h.node.Commit() > 0 })
+	require.False(t, h.node.guardsPlaces())
+	c.isolate(outdated)
+	c.until("the admission", 10*testLease, func() bool { return c.elect().node.Membership().ListedIDOf(h.name()) == 7 })
+}
+
 func TestMemberCall_ANodeRemovesItselfAndIsThenNotNeeded(t *testing.T) {
 	for _, list := range []string{"a b", "a b c"} {
 		for k := range 2 {
