@@ -179,6 +179,9 @@ func (r *Run) checkAsNewNode(step proved.Restart, replaced bool, lostCommit prov
 	}
 	s.DiskBallot.Set(step.N, proved.Map[proved.Ballot]{})
 	s.Commit.Set(step.N, max(s.Commit.At(step.N), lostCommit))
+	if step.E <= lostCommit+1 { // the node has been in every epoch that the lost commit index reaches
+		s.Epoch.Set(step.N, max(s.Epoch.At(step.N), step.E))
+	}
 	for i, b := range step.Ballots.All() {
 		if b == step.B && i < step.E {
 			// The node has lost the commit index of an entry that it copied in an earlier epoch. Unless it could

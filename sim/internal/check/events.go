@@ -302,10 +302,6 @@ func (c *Checker) StoreTruncated(n *cluster.Node) { c.node(n).images.storeTrunca
 // StoreDiscarded implements cluster.StorageObserver.
 func (c *Checker) StoreDiscarded(n *cluster.Node, newest core.Instance) {
 	c.node(n).checkDiscard(newest)
-	// The log may still record a loss that only the checkpoint has covered. noteRepair ends this period again.
-	if n.Ledger.EverDamaged {
-		n.SetDamaged(true)
-	}
 }
 
 // FinishingImport implements cluster.StorageObserver.

@@ -131,6 +131,11 @@ func (m *machine) Discard() error {
 	}
 	m.n.W.Stats.Discards++
 	m.n.Storeless = true
+	// The log may have lost an entry that only the checkpoint has covered.
+	if m.n.Ledger.EverDamaged {
+		m.n.SetDamaged(true)
+		m.n.Exempt(ExemptLostRecords)
+	}
 	m.n.W.Checks.StoreDiscarded(m.n, newest)
 	return nil
 }

@@ -154,10 +154,21 @@ func (w *World) assistMachines() {
 		case n.Off && place.Name == "", n.mustMoveTo(place):
 			n.startAtPlace()
 			w.Live.Restart()
+		case place.Name == "" && n.isTakenForRemoved():
+			for _, other := range w.Nodes {
+				other.ScheduleUpgrade()
+			}
 		case moves < n.Moves && !n.Off && needsAddress && pending == nil:
 			w.ChangeMembers(n.NewMove(n.Moves))
 		}
 	}
+}
+
+// isTakenForRemoved reports whether the node has copied the log of an outdated peer, and is therefore refused by a cluster
+// whose protocol version cannot tell it from a removed disk. The operator must then complete the upgrade.
+func (n *Node) isTakenForRemoved() bool {
+	g := n.W.Truth.Log
+	return g.VersionAt(g.Prefix) < config.PlacesVersion && n.IsRunning() && n.Ledger.Genesis != nil && n.Status().WasRemoved
 }
 
 // hasRecordedDisk reports whether the chosen membership lists the disk that the node has.

@@ -55,7 +55,7 @@ var (
 		Name:   "lossy-restart",
 		Checks: []string{"spec-step"},
 		Rule: "Restart recovers at least the state that was synced, and a later restart may regain the commit index " +
-			"that was lost. For an entry that it has to commit again, the node may follow a ballot as if it were still " +
+			"that was lost, with its epoch. For an entry that it has to commit again, the node may follow a ballot as if it were still " +
 			"in the epoch of that entry. Its recorded commit index needs no RecordCommit, and its peers may take chosen " +
 			"entries with a ballot in which no node has sent them. All other guards apply.",
 		Period: "While the disk is corrupt. For Follow, until the node has regained its commit index. For Take, the rest " +

@@ -119,6 +119,9 @@ func TestLossyRestart_AllowsOnlyTheBallotsOfEntriesThatAreCommittedAgain(t *test
 			inThirdEpoch().recovers(damaged, 0).follows(first, copied).follows(second, 0), oldEpoch},
 		"has regained its commit index": {
 			inThirdEpoch().recovers(damaged, 0).recovers(damaged, 4).follows(second, copied), oldEpoch},
+		"regains a lost epoch": {inThirdEpoch().recoversIn(0, damaged, 0).recovers(damaged, 4), ""},
+		"regains it from an intact disk": {
+			inThirdEpoch().recoversIn(0, damaged, 0).recovers(refine.Disk{}, 4), "The recovered epoch"},
 		"copies after an ordinary restart": {
 			inThirdEpoch().recovers(refine.Disk{}, 3, heldAt(4, second)).follows(second, copied), oldEpoch},
 
@@ -176,7 +179,11 @@ func heldAt(i core.Instance, b core.Ballot) core.Event {
 
 // recovers restarts node 2 in the third epoch, with the given commit index and entries.
 func (p *scriptedRun) recovers(disk refine.Disk, commit core.Instance, held ...core.Event) *scriptedRun {
-	e := core.Event{Action: core.ActRestart, Instance: thirdEpoch, Promised: p.state[2].Promised, Commit: commit,
+	return p.recoversIn(thirdEpoch, disk, commit, held...)
+}
+
+func (p *scriptedRun) recoversIn(epoch core.Instance, disk refine.Disk, commit core.Instance, held ...core.Event) *scriptedRun {
+	e := core.Event{Action: core.ActRestart, Instance: epoch, Promised: p.state[2].Promised, Commit: commit,
 		Role: core.RoleFollower}
 	p.pos[2] = 0
 	p.state[2] = e
