@@ -148,7 +148,7 @@ func TestReservation_ARemovedNodeReturnsOnlyWithAnEmptyDisk(t *testing.T) {
 	require.EqualValues(t, 7, c.elect().node.Membership().ListedIDOf(h.name()))
 }
 
-func TestReservation_AdmitsANewDiskThatHasCopiedALogFromBeforeVersion9(t *testing.T) {
+func TestReservation_GoesToANewDiskThatHasCopiedALogFromBeforeVersion9(t *testing.T) {
 	c := newClusterOf(t, RuleMajority, nil)
 	for _, name := range []string{"a", "b", "c", "d", "e"} {
 		h := c.boot(name, "a b c d e")
