@@ -4,6 +4,7 @@ package recovery
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"maps"
 
@@ -96,4 +97,28 @@ func (c *cluster) waitEqual() {
 	defer cancel()
 	_, err := c.WaitEqual(ctx)
 	require.NoError(c.t, err)
+}
+
+// killWithEqualLogs kills all nodes once each has written every chosen entry to its log. Neither an acknowledgement
+// nor waitEqual implies that, because any node, even the master, can apply an entry that only the others have written.
+func (c *cluster) killWithEqualLogs() {
+	c.t.Helper()
+	c.waitEqual()
+	for _, node := range c.Names() {
+		applied := c.BriefStatus(node).Applied
+		c.WaitFor(node+" to write its log", func(context.Context) error {
+			var log struct{ Segments []struct{ Last uint64 } }
+			out, _ := c.Run("node", "inspect", "log", "--node", node, "-o", "json")
+			if err := json.Unmarshal([]byte(out), &log); err != nil {
+				return fmt.Errorf("%w in %q", err, out)
+			}
+			for _, segment := range log.Segments {
+				if segment.Last >= applied {
+					return nil
+				}
+			}
+			return fmt.Errorf("instance %d is not in %s", applied, out)
+		})
+	}
+	c.KillNodes(c.Names()...)
 }

@@ -51,7 +51,7 @@ func TestRecoveredClusterServesOnlyOnceAMajorityHasTheData(t *testing.T) {
 			}
 			return err
 		})
-		c.KillNodes(c.Names()...)
+		c.killWithEqualLogs()
 		unblock := c.recoverWithoutCopies()
 		expired := time.After(ttl + time.Second)
 
@@ -72,7 +72,7 @@ func TestRecoveredClusterServesOnlyOnceAMajorityHasTheData(t *testing.T) {
 		c.addUsers()
 		c.AddPasswordUser("operator", "a long secret", "admin", "")
 		c.MoveMaster(node0)
-		c.KillNodes(c.Names()...)
+		c.killWithEqualLogs()
 		c.recoverWithoutCopies()
 		c.requireNoMaster(node0)
 		alice := filepath.Join(filepath.Dir(c.Config().TLS.CA), "alice.crt") // has no admin role
@@ -95,8 +95,7 @@ func TestRecoveredClusterServesOnlyOnceAMajorityHasTheData(t *testing.T) {
 func TestAdviceLeadsToAWorkingClusterIfTheSurvivorIsLostDuringTheCopy(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
-	c.waitEqual()
-	c.KillNodes(c.Names()...)
+	c.killWithEqualLogs()
 	before := c.copyDisk(node1)
 	c.recoverWithoutCopies()
 	c.KillNodes(node0)
@@ -122,8 +121,7 @@ func TestAdviceNamesTheOnlyNodeWithACopyIfTheSurvivorIsLost(t *testing.T) {
 	t.Parallel()
 	longSubtest(t, "five voters", func(t *testing.T) {
 		c := startCluster(t, 5)
-		c.waitEqual()
-		c.KillNodes(c.Names()...)
+		c.killWithEqualLogs()
 		unblock := c.recoverWithoutCopies()
 		require.NoError(t, os.Remove(c.StoreFile(node2)+".part"))
 		c.WaitForStatus(node2, "to vote", func(p admin.StatusPage) bool { return p.Voter })
@@ -195,8 +193,7 @@ func TestRolledBackMajorityWithoutUpdatesYieldsAndStatusNamesTheSurvivor(t *test
 	snapshots := []string{c.copyDisk(node0), c.copyDisk(node1)}
 	c.StartNodes(node0, node1)
 	c.setEach("original", 3)
-	c.waitEqual()
-	c.KillNodes(c.Names()...)
+	c.killWithEqualLogs()
 	c.insertDisk(node0, snapshots[0])
 	c.insertDisk(node1, snapshots[1])
 	c.StartNodes(node0, node1)

@@ -202,8 +202,7 @@ func (c *cluster) chooseOneRestore() {
 func TestOnlyOneOfTwoRecoveriesServes(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
-	c.waitEqual()
-	c.KillNodes(c.Names()...) // a graceful stop would elect a new master, and the recovery that has kept less would yield
+	c.killWithEqualLogs() // a graceful stop would elect a new master, and the recovery that has kept less would yield
 	recovered := []string{node0, node1}
 	for _, node := range recovered {
 		c.MustRun("cluster", "recover", node, "--yes")

@@ -17,8 +17,7 @@ func TestClusterHealsABadRecordInEveryLog(t *testing.T) {
 	forEachSize(t, []int{3, 2}, func(t *testing.T, nodes int) {
 		c := startCluster(t, nodes)
 		c.setEach("k", 30)
-		c.waitEqual()
-		c.KillNodes(c.Names()...)
+		c.killWithEqualLogs()
 		for i, node := range c.Names() {
 			c.corruptLog(node, numbered("k", 5+10*i))
 		}
@@ -51,8 +50,7 @@ func TestRecoverSkipsARecordThatIsBadInEveryLog(t *testing.T) {
 			return err
 		})
 		c.setEach("after", 24)
-		c.waitEqual()
-		c.KillNodes(c.Names()...)
+		c.killWithEqualLogs()
 		for _, node := range c.Names() {
 			c.corruptLog(node, lostKey)
 		}

@@ -238,8 +238,7 @@ func TestRollbackOfOneMachineDoesNotDiscardAcknowledgedUpdates(t *testing.T) {
 	stale.insertDisk(node2, c.removeDisk(node2))
 	c.replaceVoter(node2, node3)
 	c.setEach("original", 20)
-	c.waitEqual()
-	c.KillNodes(c.Names()...)
+	c.killWithEqualLogs()
 
 	stale.StartNodes(node1, node2)
 	stale.setEach("orders/", 2)
