@@ -244,9 +244,19 @@ func TestPlaces_AnEmptyNodeThatWasRefusedDoesNotExitOnceItHasJoinedAnOlderCluste
 	c.newDisk(h)
 	c.requireCutOff(h)
 	c.lose(func(m Message) bool { return m.Kind() == KindEntries })
+	refusal := &Removal{Commit: c.elect().node.Commit()}
 	c.callSucceeds(c.elect(), reservationOf(7, h.name(), true))
 	c.until("the genesis", testLease, func() bool { return !h.node.Cluster().IsZero() })
 	require.False(t, h.node.RemovedForGood())
+
+	// A delayed refusal arrives before the master's first response, and again after it.
+	fromPeer := &Envelope{Cluster: h.node.Cluster()}
+	h.node.onRemoval(fromPeer, refusal)
+	require.True(t, h.node.NotifiedOfRemoval())
+	c.run(3 * testLease)
+	require.False(t, h.node.RemovedForGood())
+	h.node.onRemoval(fromPeer, refusal)
+	require.False(t, h.node.NotifiedOfRemoval())
 }
 
 func TestPlaces_AnEmptyNodeDoesNotExitWithTheOldLogOfAnOutdatedPeer(t *testing.T) {
