@@ -192,8 +192,9 @@ var waitSteps = map[replica.WaitReason]remedy.Step{
 		Status, readCopy),
 	replica.WaitRemoved: remedy.Do("shut it down once the change is complete, or run %s. If another machine has taken "+
 		"its name and has failed, run %s", AddMember("{node}"), promote("{node}")),
-	replica.WaitMisplaced: remedy.Do("check that the peers belong to the right cluster, and compare the URL with %s. If "+
-		"the member has moved, record its new URL with %s. If the URLs differ only in their spelling, restart the node",
+	replica.WaitMisplaced: remedy.Do("compare --initial-cluster with %s. It must list every member, and this node at "+
+		"the same URL. If the member has moved, record its new URL with %s. If the URLs differ only in their spelling, "+
+		"restart the node",
 		remedy.Command("etcdctl member list"), remedy.Command("etcdctl member update ID --peer-urls URL")),
 	replica.WaitStoppedByCall: remedy.Do("to rejoin that cluster, stop the node, move its files to a safe place, and "+
 		"start it again. To keep the new cluster instead: %s", serveAlone("{node}")),

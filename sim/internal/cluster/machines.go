@@ -158,6 +158,9 @@ func (w *World) assistMachines() {
 			for _, other := range w.Nodes {
 				other.ScheduleUpgrade()
 			}
+		case place.Name == "" && n.omitsMaster():
+			n.TakeDown("its list of members is updated")
+			w.Live.Restart()
 		case moves < n.Moves && !n.Off && needsAddress && pending == nil:
 			w.ChangeMembers(n.NewMove(n.Moves))
 		}
@@ -169,6 +172,13 @@ func (w *World) assistMachines() {
 func (n *Node) isTakenForRemoved() bool {
 	g := n.W.Truth.Log
 	return g.VersionAt(g.Prefix) < config.PlacesVersion && n.IsRunning() && n.Ledger.Genesis != nil && n.Status().WasRemoved
+}
+
+// omitsMaster reports whether the node is empty, and its list of members lacks the master, which alone can admit it.
+// The node then advises the operator to complete that list, without which etcd would not even start.
+func (n *Node) omitsMaster() bool {
+	isOmitted := func(peer *Node) bool { return peer.Leads() && !n.listed.Has(peer.Seat) }
+	return n.IsRunning() && n.Ledger.Genesis == nil && slices.ContainsFunc(n.W.Nodes, isOmitted)
 }
 
 // hasRecordedDisk reports whether the chosen membership lists the disk that the node has.
