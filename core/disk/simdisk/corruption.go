@@ -173,6 +173,12 @@ func (m *Mem) DurableBytes(p string, off int64, n int) ([]byte, error) {
 	return b, nil
 }
 
+// IsUnreadable reports whether the sector that contains offset off of a file is marked unreadable.
+func (m *Mem) IsUnreadable(p string, off int64) bool {
+	node, err := m.durableFile(p)
+	return err == nil && node.unreadable[off/disk.SectorSize]
+}
+
 // checkSectors returns disk.ErrIO if the n bytes at offset off include an unreadable sector.
 func (f *memFile) checkSectors(off int64, n int) error {
 	if len(f.n.unreadable) == 0 {

@@ -45,6 +45,7 @@ type node struct {
 	restartReads    oracle.RestartReads
 	misledProcess   uint32                   // latest process that took its first time from a very old estimate, or 0
 	confirmed       map[core.Ticket]bool     // discard requests for which the node has sent an IntactReply
+	hidesPast       bool                     // the latest Report that arrived from a removed disk had no HeldID
 	readmitted      []core.Incarnation       // removed disks that have received data under admitsAnyDisk
 	repairCheckedAt [replica.JobKinds]uint32 // the node's job counters when noteRepair last checked its disk
 	storeResultAt   int64                    // when an apply or checkpoint job last finished while the node was master

@@ -133,6 +133,7 @@ func (c *Checker) Exiting(of *cluster.Node) {
 // Received implements cluster.LoopObserver.
 func (c *Checker) Received(n *cluster.Node, env *core.Envelope) {
 	c.node(n).noteEstimate(env)
+	c.noteReport(env)
 	if _, ok := env.Msg.(*core.Forward); ok {
 		c.node(n).bounds.forwardedAt = c.w.Now
 	}

@@ -45,6 +45,15 @@ func (n *node) isAtUnknownAddress() bool {
 	})
 }
 
+// noteReport records whether a Report of a removed disk shows that it has been a member. A replayed one does not, if
+// the disk had sent it before its own log listed it.
+func (c *Checker) noteReport(env *core.Envelope) {
+	if env.Msg.Kind() == core.KindReport && int(env.From) < len(c.nodes) {
+		from := c.nodes[env.From]
+		from.hidesPast = from.StandIn != nil && env.FromInc == from.StandIn.Incarnation() && env.HeldID == 0
+	}
+}
+
 // checkRecipient checks that a message gives no data to a wrong disk.
 func (c *Checker) checkRecipient(env *core.Envelope) *oracle.Violation {
 	if int(env.To) >= len(c.nodes) || oracle.LastDisclosed(env.Msg) == 0 {
@@ -52,6 +61,9 @@ func (c *Checker) checkRecipient(env *core.Envelope) *oracle.Violation {
 	}
 	to := c.nodes[env.To]
 	if d := to.StandIn; d != nil && env.ToInc == d.Incarnation() {
+		if to.hidesPast && env.Msg.Kind() == core.KindReportReply {
+			return nil // the master cannot tell the disk from a replacement, and sends it only digests
+		}
 		g := to.Truth.Log
 		if admitsAnyDisk(c.w.Opts.EtcdFlags, g.InForce(min(env.Branch.Commit, g.Prefix)).Members.Find(to.Name())) {
 			to.readmitted = append(to.readmitted, env.ToInc)

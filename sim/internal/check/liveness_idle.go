@@ -18,6 +18,9 @@ type quiescence struct {
 	lossyCampaigns uint64 // value of liveness.lossyCampaigns when the observation began
 	// sent counts the messages on each link since then, by sender and receiver.
 	sent [config.MaxNodes][config.MaxNodes]uint64
+	// backlog is the number of chosen entries that each node lacked then. A node that need not recover may still be
+	// fetching them, at worst one at a time.
+	backlog [config.MaxNodes]uint64
 
 	// secondHalf is true once half of the observation time has passed. Log syncs are counted only
 	// from then on, when outstanding writes have completed. The remaining fields are recorded at
@@ -62,10 +65,12 @@ const (
 
 // beginQuiescence starts the observation of a recovered, idle cluster.
 func (l *liveness) beginQuiescence() {
+	l.quiescence = quiescence{since: l.W.Now, campaigns: l.Campaigns, lossyCampaigns: l.lossyCampaigns}
+	chosen := l.W.Truth.Log.Prefix
 	for _, n := range l.checker.nodes {
 		n.retention.dirtySince = 0 // an earlier observation has not seen the checkpoints since
+		l.quiescence.backlog[n.Seat] = uint64(chosen - min(chosen, n.Ledger.Hard.Commit))
 	}
-	l.quiescence = quiescence{since: l.W.Now, campaigns: l.Campaigns, lossyCampaigns: l.lossyCampaigns}
 }
 
 // checkQuiescence reports whether the idle cluster has been observed for long enough. If so, it
@@ -89,7 +94,7 @@ func (l *liveness) checkQuiescence() bool {
 	limit := idleMessages * uint64(took/shortestPeriod(w))
 	for from := range w.Nodes {
 		for to := range w.Nodes {
-			w.Report(checkIdleMessages(from, to, c.sent[from][to], limit))
+			w.Report(checkIdleMessages(from, to, c.sent[from][to], limit+max(c.backlog[from], c.backlog[to])))
 		}
 	}
 	return true

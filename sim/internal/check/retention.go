@@ -113,14 +113,16 @@ func (n *node) checkRetention() *oracle.Violation {
 }
 
 // isUnrecognizedLeftover reports whether a crash has interrupted the removal of a segment whose magic number is
-// corrupt. Recovery leaves such a file in place, because it may belong to another program.
+// corrupt or unreadable. Recovery leaves such a file in place, because it may belong to another program.
 func (n *node) isUnrecognizedLeftover(s segmentInfo) bool {
 	path := cluster.SegmentPath(s.Number)
 	magic, err := n.Disk.DurableBytes(path, 0, len(segmentMagic))
-	if err == nil && string(magic) == segmentMagic {
+	if err == nil && string(magic) == segmentMagic && !n.Disk.IsUnreadable(path, 0) {
 		return false
 	}
-	mentionsFile := func(line string) bool { return strings.HasPrefix(line, "left "+path+" in place") }
+	mentionsFile := func(line string) bool {
+		return strings.HasPrefix(line, "left "+path+" in place") || strings.HasPrefix(line, "could not remove "+path)
+	}
 	return slices.ContainsFunc(n.Replica.Recovery(), mentionsFile)
 }
 

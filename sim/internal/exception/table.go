@@ -144,7 +144,7 @@ var (
 		Rule:   "An idle node has removed the log segments and store files that it does not need.",
 		Period: "While its disk is corrupt, its store has diverged, or it reports a failed sync during maintenance. " +
 			"For segments, also until a segment header repeats the record of lost promises, and for as long as " +
-			"recovery reports that a half-removed segment has a corrupt magic number.",
+			"recovery reports that a half-removed segment has a corrupt or unreadable magic number.",
 		Reason: "The node may need the segments for the repair. It keeps a corrupt store as evidence, without a limit.",
 	})
 )
