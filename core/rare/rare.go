@@ -19,7 +19,7 @@ type Hook struct {
 
 // New returns a Hook that calls decide at each site. The result 0 selects the usual behaviour. Any other
 // result is the value of a limit, or selects a path. decide must be safe for concurrent use, and must
-// always return the same value for a limit.
+// always return the same value for a limit, except for the [Throttles].
 func New(decide func(Site) int64) Hook { return Hook{decide} }
 
 // Takes reports whether the caller should take the rare path of a site.
@@ -28,8 +28,8 @@ func New(decide func(Site) int64) Hook { return Hook{decide} }
 // flush nor by a read of a view. The checks of a simulation repeat those, which must not change the run.
 func (h Hook) Takes(s Site) bool { return h.decide != nil && h.decide(s) != 0 }
 
-// Limit returns the value of a limit, which is at most usual. It does not change while a node runs,
-// and it is the same on all nodes.
+// Limit returns the value of a limit, which is at most usual. Except for the [Throttles], it does not
+// change while a node runs, and it is the same on all nodes.
 func Limit[T ~int | ~int64](h Hook, s Site, usual T) T {
 	if h.decide == nil {
 		return usual

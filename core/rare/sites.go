@@ -81,6 +81,10 @@ func (d Description) IsPath() bool { return d.Values == nil }
 // needs their values, including the stores of checks. Each of them therefore has only one tiny value.
 var Replicated = []Site{HistoryRun, RewrittenBytes}
 
+// Throttles lists the limits that slow a recovery down in proportion to its size. The code must tolerate a change of
+// these at any time, because a simulation lifts them while it measures a recovery.
+var Throttles = []Site{LogReadEntries}
+
 // Sites describes all sites. It must not be modified.
 var Sites = [SiteEnd]Description{
 	ApplyYield: {"apply-yield", nil,

@@ -3,6 +3,7 @@ package cluster
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -126,7 +127,7 @@ func (n *Node) Config() replica.Config {
 func (n *Node) rareHook() rare.Hook {
 	w := n.W
 	return w.Opts.Rare.Hook(w.Seed, fmt.Sprint(n.Seat, "/", n.Life), func(site rare.Site) bool {
-		permitted := !w.Healed || !rare.Sites[site].IsPath()
+		permitted := !w.Healed || !rare.Sites[site].IsPath() && !slices.Contains(rare.Throttles, site)
 		w.Coverage.HitIf(permitted, firstRareMark+Mark(site))
 		return permitted
 	})

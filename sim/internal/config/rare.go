@@ -63,7 +63,7 @@ func DrawRare(seed uint64, end rare.Site) (set RareSet) {
 // Hook returns a hook that enables the sites of r. The values of the limits depend only on the seed. The paths
 // also depend on process, which names the user of the hook, and on the number of earlier decisions.
 //
-// Before a site deviates, the hook calls permit, which may refuse a path but must not refuse a limit.
+// Before a site deviates, the hook calls permit, which may refuse a path or one of the rare.Throttles.
 func (r RareSet) Hook(seed uint64, process string, permit func(rare.Site) bool) rare.Hook {
 	if r == 0 {
 		return rare.Hook{}
