@@ -182,6 +182,9 @@ func nodeWithDirtyStore() (*stage.Stage, *cluster.Node) {
 
 // whatIfCases simulate restarts that would misinterpret damage.
 var whatIfCases = []oracle.Case{
+	{Flaw: "a dispute is only in memory", Run: func(flawed bool) *oracle.Violation {
+		return checkStoredFacts(0, []byte(oracle.Pick(flawed, "", "the disk")), [][]byte{[]byte("disk")})
+	}},
 	{Flaw: "one copy of ID is damaged, and a start recovers another promise", Run: func(flawed bool) *oracle.Violation {
 		_, m := nodeWithWholeLog()
 		m.Ledger.Hard.Promised.Round += oracle.Pick[uint64](flawed, 1, 0)

@@ -35,6 +35,7 @@ func (n *node) checkPeriodically() {
 		s := n.Status()
 		n.W.Report(n.checkBounds(&s))
 		n.W.Report(checkAppliedIndex(n.Seat, s.Applied, s.Commit))
+		n.W.Report(n.checkIncidentsDurable(&s))
 	}
 	n.noteRepair()
 	n.W.Report(n.checkStop())

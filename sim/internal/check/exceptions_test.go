@@ -305,6 +305,12 @@ var exceptionCases = []oracle.ExceptionCase{
 			s.WallClocks.CommonError = oracle.Pick(within, time.Hour, 0)
 			return stampWithClockAhead(m, time.Hour)
 		}),
+	onStage(exception.WrongClocks, "the jump of all clocks is on probation", "has the stamp", 3,
+		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
+			s.WallClocks.CommonError = time.Hour
+			s.WallClocks.CommonBelievedAt = oracle.Pick(within, s.Now, s.Now+1)
+			return stampAt(m, time.Hour)
+		}),
 	onStage(exception.WrongClocks, "other voters can correct the stopped clock", "has the stamp", 3,
 		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
 			s.Now += int64(time.Hour)

@@ -48,7 +48,11 @@ func (n *node) timestampBounds() oracle.TimestampBounds {
 	if w.Opts.Drift || c.CommonError != 0 || n.checker.logTime.blind || c.Wrong != nil && mayHaveStartedAlone(w) {
 		// A node that distrusts its clock continues from the log, which may be as old as the run.
 		early := bounds.Early + c.Behind + time.Duration(w.Now)
-		late := bounds.Late + c.CommonError + c.Ahead
+		late := bounds.Late + c.Ahead
+		// A jump of all clocks is on probation at first. Any other fault of a clock may shorten that.
+		if w.Now >= c.CommonBelievedAt || c.Wrong != nil || w.Opts.Drift {
+			late += c.CommonError
+		}
 		bounds.Waive = func(offset time.Duration) bool {
 			return w.Exceptions.Waive(exception.WrongClocks, -early <= offset && offset <= late)
 		}

@@ -17,6 +17,7 @@ func (n *node) checkMessage(env *core.Envelope) {
 	w.Report(n.Truth.Log.CheckRecipient(env))
 	w.Report(n.checker.checkRecipient(env))
 	w.Report(n.checkSentWhenStopped(env))
+	w.Report(n.checkQuietClaim(env))
 
 	w.Report(n.Truth.Commits.Sent(env))
 	w.Report(n.Truth.HandOvers.Sent(env))

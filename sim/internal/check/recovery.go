@@ -1,6 +1,7 @@
 package check
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"slices"
@@ -237,4 +238,36 @@ func (n *node) mayRewriteLog() bool {
 	}
 	status := n.Replica.Status(n.ClockFn())
 	return n.Damaged || status.Repair.Damaged()
+}
+
+// checkIncidentsDurable checks that an idle node has stored its incidents and its dispute about digests. Waiting for a
+// restart to reveal the loss would need a crash in a state that is already rare.
+func (n *node) checkIncidentsDurable(s *replica.Status) *oracle.Violation {
+	var facts [][]byte
+	for _, incident := range s.Incidents {
+		facts = append(facts, []byte(incident.Kind))
+	}
+	if n.ClusterVersion >= core.DisputeSince {
+		for _, dissenter := range n.Replica.Node().Dissenters() {
+			facts = append(facts, dissenter.Incarnation[:])
+		}
+	}
+	idle := len(n.Jobs)+n.PendingResults == 0 && s.MaintenanceError == ""
+	if len(facts) == 0 || !idle || !n.DiskHealthy() || n.Ledger.EverDamaged {
+		return nil
+	}
+	stored, _ := n.Disk.DurableBytes(incidentPath, 0, 1<<20) // a missing file has none of the facts
+	return checkStoredFacts(n.Seat, stored, facts)
+}
+
+const incidentPath = cluster.LogDir + "/INCIDENTS"
+
+func checkStoredFacts(seat core.Seat, stored []byte, facts [][]byte) *oracle.Violation {
+	for _, fact := range facts {
+		if !bytes.Contains(stored, fact) {
+			return oracle.Violated("exact-recovery", "n%d is idle, but would forget the incident or the disputed disk %q in a restart",
+				seat, fact)
+		}
+	}
+	return nil
 }

@@ -89,7 +89,7 @@ var registry = []Check{
 		Summary:     "a node stops only after a rollback of a majority or a recovery, and sets its files aside only if a recovery has kept their updates",
 		Explanation: "A healthy cluster has stopped until an operator recovers it, or a node gave up files that the cluster may need."},
 	{ID: "only-quiet-yields", Source: "internal/oracle/check_yield.go",
-		Summary:     "a history without updates of its own stops no serving master, a node never yields an acknowledged update, and it sends nothing after it has yielded",
+		Summary:     "a history without updates of its own stops no serving master, a node never yields or denies an acknowledged update, and it sends nothing after it has yielded",
 		Explanation: "One old disk or one mistaken recovery has stopped a healthy cluster, or a history has continued without an operator although it lacks an acknowledged update."},
 	{ID: "intended-majority", Source: "internal/oracle/check_founding.go",
 		Summary:     "a cluster that is created from existing data chooses no update while it waits for its voters, never waits again, and acknowledges only what a majority of its intended voters has",

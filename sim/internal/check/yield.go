@@ -92,6 +92,25 @@ func (n *node) mayBeReplaced() bool {
 	})
 }
 
+// checkQuietClaim checks that a message does not deny a chosen update which is in the log of its sender. Such a node
+// would yield if it met another branch now, which few runs arrange.
+//
+// It examines only kinds that are sent at once. A message that waits for a sync can precede an entry of that sync.
+func (n *node) checkQuietClaim(env *core.Envelope) *oracle.Violation {
+	kind := env.Msg.Kind()
+	if env.QuietFrom == 0 || kind != core.KindPreVote && kind != core.KindReport || n.Ledger.EverDamaged {
+		return nil
+	}
+	g := n.Truth.Log
+	for i := min(n.Ledger.Last, g.Prefix); i >= env.QuietFrom; i-- {
+		if n.Ledger.HeldChosen(i, g) && g.Value(i).IsBatch() {
+			return oracle.Violated("only-quiet-yields", "n%d claims to hold no update from instance %d, but holds the chosen one "+
+				"of instance %d", n.Seat, env.QuietFrom, i)
+		}
+	}
+	return nil
+}
+
 // checkSentWhenStopped checks a message at the moment it is sent.
 func (n *node) checkSentWhenStopped(env *core.Envelope) *oracle.Violation {
 	notice, isNotice := env.Msg.(*core.Obsolete)

@@ -75,6 +75,7 @@ const (
 	PartFounder
 	PartFounderAt
 	PartSoleImage
+	PartStagger
 )
 
 // The ways in which the nodes that a rollback has not touched can be absent afterwards.
@@ -110,6 +111,7 @@ var disasterParts = [...]struct {
 	PartFounder:   {ppm: 600_000, words: []string{"is left alone", "is lost for a while", "is told to serve alone"}},
 	PartFounderAt: {ppm: 900_000},
 	PartSoleImage: {ppm: 800_000, words: []string{"takes new images", "uses the image of the only voter that the cluster once had"}},
+	PartStagger:   {ppm: 600_000, timed: true},
 }
 
 // maxRecoveryOps is about the number of disk operations of a recovery.

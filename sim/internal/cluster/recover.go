@@ -91,14 +91,27 @@ func (d *Disaster) lose(most core.SeatSet, survivor *Node) {
 	case fate == oldDisksKeepRunning:
 		w.CutFor(simnet.Around("lost", most, w.Seats()), away)
 	case replaced:
-		w.release(most)
+		d.releaseInTurn(most)
 	default:
-		w.Later(away, func() { w.release(most) })
+		w.Later(away, func() { d.releaseInTurn(most) })
 	}
 	if fate == oldDisksReturn && replaced && len(images) > 0 {
 		w.Later(away, func() { w.returnWhenSpare(images[0]) })
 	}
 	d.after(delay, func() { d.recoverWhenRunning(survivor, images) })
+}
+
+// releaseInTurn starts the lost machines, possibly one after the other, so that the cluster forms without some of them.
+func (d *Disaster) releaseInTurn(most core.SeatSet) {
+	w := d.w
+	stagger := d.span(PartStagger)
+	for k, n := range w.NodesIn(most) {
+		if delay := int64(k) * stagger; delay == 0 {
+			w.release(n.Self())
+		} else {
+			d.after(delay, func() { w.release(n.Self()) })
+		}
+	}
 }
 
 // returnWhenSpare puts the disk of a replaced cluster back into its machine, once the recovered

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"math"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -41,19 +40,6 @@ type WallClocks struct {
 	Ahead, Behind    time.Duration           // largest errors that the wrong clock has had, both positive
 	StartedWrong     bool                    // a process has started with a wrong clock
 	lastReader       [config.MaxNodes]uint32 // latest process of each node that has read its clock
-
-	commonJumpAt int64         // simulated time at which CommonError began
-	slightError  time.Duration // last error of the wrong clock before that time that was at most a minute ahead
-	slightUntil  int64         // simulated time at which slightError ended, or math.MaxInt64
-}
-
-// SlightlyAhead returns the error of the wrong clock if it was at most a minute ahead during the given period
-// before all clocks jumped. Otherwise it returns 0.
-func (c *WallClocks) SlightlyAhead(period time.Duration) time.Duration {
-	if c.slightUntil < c.commonJumpAt-int64(period) {
-		return 0
-	}
-	return c.slightError
 }
 
 // TrueTime returns the calendar time that a perfect clock would show.
@@ -106,7 +92,6 @@ func (w *World) drawCommonJump(slot uint32) {
 // JumpAllClocks moves all wall clocks a year ahead. It may be called once per run.
 func (w *World) JumpAllClocks() {
 	w.WallClocks.CommonError = year
-	w.WallClocks.commonJumpAt = w.Now
 	w.WallClocks.CommonBelievedAt = w.Now + int64(replica.ClockProbation)*9/10 // a clock may run fast
 	for _, n := range w.Nodes {
 		if !n.Up || n.Replica == nil || n.Replica.Status(n.Clk.At(w.Now)).Clock.LogTime == 0 {
@@ -127,11 +112,6 @@ func (n *Node) JumpClock(ahead time.Duration) {
 	w.WallClocks.wrongBy = ahead
 	w.WallClocks.Ahead = max(w.WallClocks.Ahead, ahead)
 	w.WallClocks.Behind = max(w.WallClocks.Behind, -ahead)
-	w.WallClocks.slightUntil = min(w.WallClocks.slightUntil, w.Now)
-	if 0 < ahead && ahead <= time.Minute && w.WallClocks.CommonError == 0 {
-		w.WallClocks.slightError = ahead
-		w.WallClocks.slightUntil = math.MaxInt64
-	}
 	w.Counts[config.FaultClockJump]++
 	w.Line(trace.Clock, n.Id(), "wall clock jumps to an error of %v", ahead)
 }

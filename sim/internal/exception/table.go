@@ -19,7 +19,8 @@ var (
 	WrongClocks = define(Exception{
 		Name:   "wrong-clocks",
 		Checks: []string{"log-time"},
-		Rule:   "A timestamp is near the true time. It must still lie within the errors that the clocks have had.",
+		Rule: "A timestamp is near the true time. It must still lie within the errors that the clocks have had, " +
+			"and must not follow a jump of all clocks before its probation ends, if the clocks have no other fault.",
 		Period: "A run with the option drift. Otherwise the rest of the run, once all clocks are wrong or a node has had " +
 			"no other clock to compare with, or has become master with the time of a message that was over a minute old.",
 		Reason: "Only a majority of correct clocks, or the time of the log, can reveal a wrong clock.",

@@ -364,6 +364,8 @@ var phrases = []phrase{
 	{kind: choice.DecideDisasterPart, fixed: choice.Identity{A: uint8(cluster.PartReplaced)},
 		text:   "after " + theDisaster + ", the machines of the lost majority start again {C}",
 		choice: cluster.DisasterWords},
+	{kind: choice.DecideDisasterPart, fixed: choice.Identity{A: uint8(cluster.PartStagger)},
+		text: "after " + theDisaster + ", the machines of the lost majority start {C} apart", choice: disasterTimes(1)},
 	{kind: choice.DecideDisasterPart, fixed: choice.Identity{A: uint8(cluster.PartReturn)},
 		text: "after " + theDisaster + ", the lost majority {C}", choice: cluster.DisasterWords},
 	{kind: choice.DecideDisasterPart, fixed: choice.Identity{A: uint8(cluster.PartCopies)},

@@ -175,6 +175,7 @@ var (
 	BugCopyOutvotes          = bug("copy-outvotes", "scenario diverged-copy", "", "a store from an unconfirmed snapshot counts in the comparison of digests")
 	BugDisputeIgnored        = bug("dispute-ignored", "seed soak:50000000000001", "same-state", "a master keeps serving although its digest differs from that of a voter, and neither has a majority")
 	BugDisputeForgotten      = bug("dispute-forgotten", "scenario dispute-restart", "", "a node forgets a dispute about digests when it restarts")
+	BugDisputeNotStored      = bug("dispute-not-stored", "seed 50000000000001", "exact-recovery", "a node does not write a dispute about digests to its disk")
 	BugDisputeNotJoined      = bug("dispute-not-joined", "scenario dispute-copy", "", "a copy of a store serves although its source is in a dispute about digests")
 	BugCopyNeverVerified     = bug("copy-never-verified", "scenario verified-copy", "", "a store from an unconfirmed snapshot never counts again")
 
