@@ -252,7 +252,7 @@ func (n *node) checkIncidentsDurable(s *replica.Status) *oracle.Violation {
 			facts = append(facts, dissenter.Incarnation[:])
 		}
 	}
-	idle := len(n.Jobs)+n.PendingResults == 0 && s.MaintenanceError == ""
+	idle := len(n.Jobs)+n.PendingResults+len(n.Inbox) == 0 && s.MaintenanceError == ""
 	if len(facts) == 0 || !idle || !n.DiskHealthy() || n.Ledger.EverDamaged {
 		return nil
 	}
