@@ -21,8 +21,8 @@ type carrier struct {
 	bytes        int
 	commit       core.Instance // commit index of the last undamaged source batch
 	trustedFrom  address       // position just after the last record that marks a batch as lost
-	oldDamageSum uint64        // hash of the damaged batches' numbers in the old segment
-	newDamageSum uint64        // hash of the damaged batches' numbers in the new segment
+	oldDamageSum uint64        // hash of the damaged batches in the old segment
+	newDamageSum uint64        // hash of the damaged batches in the new segment
 }
 
 // onBatch implements visitor.
@@ -34,7 +34,7 @@ func (c *carrier) onBatch(s *scanner, f region, bad []int, _ bool) error {
 	}
 	damaged := len(bad) > 0
 	if damaged || hasDamageNotice(f.head.table) {
-		c.oldDamageSum = addDamage(c.oldDamageSum, f.head.number)
+		c.oldDamageSum = addDamage(c.oldDamageSum, f.head.number, len(bad))
 	}
 	for i, e := range f.head.table {
 		isBad := len(bad) > 0 && bad[0] == i
@@ -97,7 +97,7 @@ func (c *carrier) writeNotice(e tableEntry) error {
 		return err
 	}
 	if hasDamageNotice(c.w.table) {
-		c.newDamageSum = addDamage(c.newDamageSum, c.w.nextNumber-1)
+		c.newDamageSum = addDamage(c.newDamageSum, c.w.nextNumber-1, 0)
 	}
 	switch addr := (address{c.w.head.number, c.w.end}); r.Kind {
 	case recordLegacyLost:
@@ -134,7 +134,7 @@ func (c *carrier) flush() error {
 
 // onUnreadable implements visitor.
 func (c *carrier) onUnreadable(number uint64, table []tableEntry) error {
-	c.oldDamageSum = addDamage(c.oldDamageSum, number)
+	c.oldDamageSum = addDamage(c.oldDamageSum, number, len(table))
 	for _, e := range table {
 		if e.kind == core.RecordHealed {
 			continue // the entries that completed the repair may have been in this batch too
@@ -148,7 +148,7 @@ func (c *carrier) onUnreadable(number uint64, table []tableEntry) error {
 
 // onLost implements visitor.
 func (c *carrier) onLost(number uint64) error {
-	c.oldDamageSum = addDamage(c.oldDamageSum, number)
+	c.oldDamageSum = addDamage(c.oldDamageSum, number, wholeBatch)
 	lost := span{above: c.commit, through: maxInstance}
 	for _, s := range c.damage.spans {
 		if s.batch == number {

@@ -592,6 +592,39 @@ func TestCorruptionAfterHealingIsDamageAgain(t *testing.T) {
 	}
 }
 
+// A repair leaves the intact entries of a damaged batch in place, so it does not cover their later loss.
+func TestFurtherDamageToAHealedBatchIsDamageAgain(t *testing.T) {
+	for _, further := range []string{"first 1", "BTCH"} { // another record, or the header
+		d, o := simdisk.NewMem(0), options()
+		o.TLogMaxEntries = 3 // Open then leaves the damaged batch in its segment
+		l, _ := mustOpen(t, d, o)
+		l.Append([]core.Record{genesisRecord()}, promised(1, 0), 1)
+		syncAll(t, l)
+		appendSync(t, l, 2, promised(1, 0), accepted(1, 1, "first 1"), accepted(2, 1, "first 2"))
+		for i := 3; i <= 5; i++ {
+			appendSync(t, l, core.Position(i), promised(1, 0), accepted(i, 1, "later"))
+		}
+		require.NoError(t, l.Close())
+		segment, err := d.DurableBytes("log/001.tlog", 0, 1<<20)
+		require.NoError(t, err)
+		damagedAt := bytes.Index(segment, []byte("first 2"))
+		require.NoError(t, d.Flip("log/001.tlog", int64(damagedAt), 1))
+
+		l, _ = mustOpen(t, d, o)
+		appendSync(t, l, 1, promised(1, 0), accepted(2, 1, "again"), core.Record{Kind: core.RecordHealed})
+		require.NoError(t, l.Close())
+		l, opened := mustOpen(t, d, o)
+		require.Empty(t, opened.Restored.Unknown)
+		require.NoError(t, l.Close())
+
+		require.NoError(t, d.Flip("log/001.tlog", int64(bytes.LastIndex(segment[:damagedAt], []byte(further))), 1))
+		l, opened = mustOpen(t, d, o)
+		require.NotEmpty(t, opened.Restored.Unknown, further)
+		require.Equal(t, core.Instance(1), opened.Restored.Unknown[0].Instance)
+		require.NoError(t, l.Close())
+	}
+}
+
 // A drive has corrupted a byte of a synced batch, and power fails while the next batch is written.
 // Only the second batch is torn.
 func TestDataAfterABatchShowsThatItWasSynced(t *testing.T) {

@@ -138,17 +138,24 @@ func (d *damage) addForgotten(above core.Instance, id core.MemberID, addr addres
 	d.forgottenAt = addr
 }
 
-// addDamage adds a batch number to sum, an order-independent hash of the batches that are damaged
-// or that record damage.
+// addDamage adds a batch to sum, an order-independent hash of the batches that are damaged or that
+// record damage. unreadable is the number of its records that cannot be read, or wholeBatch.
 //
 // The hash detects damage that occurs after a repair. Each repair record (RecordHealed) stores the
 // hash from the time it was written. If recovery computes a different hash on reaching that record,
 // it ignores the record, and the node learns all the entries again.
-func addDamage(sum, batch uint64) uint64 {
+//
+// A repair leaves the intact records of a damaged batch in place, so their later loss must change the
+// hash too. The node would otherwise deny its votes for them, or find a gap in its log. A batch with at
+// most one unreadable record has the same hash as in release 0.4.0, which counted none.
+func addDamage(sum, batch uint64, unreadable int) uint64 {
 	h := fnv.New64a()
 	_, _ = h.Write(endian.AppendUint64(nil, batch))
-	return sum + h.Sum64()
+	return sum + h.Sum64()*uint64(max(unreadable, 1))
 }
+
+// wholeBatch is the extent of the damage to a batch whose records are unknown.
+const wholeBatch = maxRecords + 1
 
 // heal clears the damage above the given instance after the node has stored the chosen values
 // again. Damage at or below that instance remains, so reads still fail there, but the state machine

@@ -281,7 +281,7 @@ func (j *InstallJob) writeNotice(r core.Record) error {
 		return err
 	}
 	if hasDamageNotice(j.w.table) {
-		j.damageSum = addDamage(j.damageSum, j.w.nextNumber-1)
+		j.damageSum = addDamage(j.damageSum, j.w.nextNumber-1, 0)
 	}
 	switch addr := (address{j.w.head.number, j.w.end}); r.Kind {
 	case core.RecordForgotten:

@@ -122,7 +122,7 @@ func (r *recovery) applyState(s core.HardState) {
 // onBatch implements visitor.
 func (r *recovery) onBatch(s *scanner, f region, bad []int, padding bool) error {
 	if len(bad) > 0 || hasDamageNotice(f.head.table) {
-		r.damageSum = addDamage(r.damageSum, f.head.number)
+		r.damageSum = addDamage(r.damageSum, f.head.number, len(bad))
 	}
 	r.narrowLoss(f.head.number, f.head.table)
 	prevCommit := r.state.Commit
@@ -215,7 +215,7 @@ func (r *recovery) applyDamage(e tableEntry, commit core.Instance) {
 
 // onUnreadable implements visitor.
 func (r *recovery) onUnreadable(number uint64, table []tableEntry) error {
-	r.damageSum = addDamage(r.damageSum, number)
+	r.damageSum = addDamage(r.damageSum, number, len(table))
 	r.reportDamagef("batch %d is unreadable, but the next header identifies its %d records", number, len(table))
 	r.narrowLoss(number, table)
 	for _, e := range table {
@@ -226,7 +226,7 @@ func (r *recovery) onUnreadable(number uint64, table []tableEntry) error {
 
 // onLost implements visitor.
 func (r *recovery) onLost(number uint64) error {
-	r.damageSum = addDamage(r.damageSum, number)
+	r.damageSum = addDamage(r.damageSum, number, wholeBatch)
 	r.reportDamagef("batch %d is unreadable and its contents are unknown, so any entry above instance %d may be lost", number, r.state.Commit)
 	r.beginLoss(number)
 	r.damage.addLostBatch(span{above: r.state.Commit, through: maxInstance, batch: number}, r.lastEnd)
