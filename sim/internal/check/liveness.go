@@ -225,7 +225,7 @@ func (l *liveness) hasOldJobs() bool {
 	})
 }
 
-// submitMarker tests that the cluster can commit by sending a no-op update to a master. It does
+// submitMarker tests that the cluster can commit by sending a no-op update to a master or its forwarder. It does
 // nothing if such an update is in flight or was acknowledged. Even a permanently faulty master is
 // used, because no other node can take over while it reaches a quorum.
 func (l *liveness) submitMarker() {
@@ -242,9 +242,28 @@ func (l *liveness) submitMarker() {
 			OnResponse: func(r *cluster.Request) {
 				l.acked = l.acked || r == l.marker && r.Outcome == cluster.Success && r.Truth == w.Truth
 			}}
+		if follower := l.forwarder(); follower != nil {
+			n = follower
+			l.marker.AnyNode = true
+		}
 		w.Push(cluster.Event{At: w.Now, Kind: cluster.EvRequest, Node: n.Id(), Life: n.Life, Req: l.marker})
 		return
 	}
+}
+
+// forwarder returns a follower that must be able to forward the marker, or nil. Clients give up when faults end, so
+// nothing else would notice that forwarding stays blocked.
+func (l *liveness) forwarder() *cluster.Node {
+	w := l.W
+	if !w.Opts.ToAnyNode(true, 0) || len(w.RequiredNodes()) < len(w.Nodes) {
+		return nil
+	}
+	for _, n := range w.NodesIn(w.Voters() &^ w.Opts.Witnesses) {
+		if n.IsRunning() && !n.Leads() && n.Truth == w.Truth {
+			return n
+		}
+	}
+	return nil
 }
 
 // missing describes the recovery conditions that the cluster does not meet yet. It returns "" if
