@@ -31,11 +31,13 @@ func checkDamagedImage(n *node, d *simdisk.Mem) *oracle.Violation {
 	if err != nil {
 		return checkRefusal(n, err)
 	}
-	if opened.CheckpointAhead && !n.W.Exceptions.Waive(exception.RefusedStart, n.LacksData()) {
+	// A node that has found its log lost writes checkpoints beyond it, while an earlier sync may still complete that log.
+	ahead := opened.CheckpointAhead || opened.StoreKept && opened.Restored.Genesis == nil && n.Ledger.Genesis != nil
+	if ahead && !n.W.Exceptions.Waive(exception.RefusedStart, n.LacksData()) {
 		return oracle.Violated("no-log-gap", "n%d has a durable checkpoint at instance %d, but its durable log ends before that instance", n.Seat, checkpoint)
 	}
-	if opened.CheckpointAhead {
-		return nil // the node would refuse to start
+	if ahead {
+		return nil // the node would refuse to start, or start with a new log and without a vote
 	}
 	if len(opened.Restored.Unknown) == 0 {
 		return n.Ledger.CheckRecovery(&opened.Restored, n.Truth.Log)

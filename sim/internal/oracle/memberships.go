@@ -81,7 +81,7 @@ func (g *ChosenLog) ListedIDOfDisk(disk core.Incarnation) uint64 {
 // HasListedAddress reports whether any chosen membership has a member or a reservation at the address.
 func (g *ChosenLog) HasListedAddress(address string) bool {
 	return slices.ContainsFunc(g.settings, func(s core.Setting) bool {
-		members := slices.Concat(s.Members.Voters, s.Members.Learners, s.Members.Reservations)
+		members := slices.Concat(s.Members.Voters, s.Members.Learners, s.Members.Reservations, []core.Member{s.Members.Change.Added})
 		return slices.ContainsFunc(members, func(m core.Member) bool { return m.Address == address })
 	})
 }
