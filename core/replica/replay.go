@@ -81,12 +81,13 @@ func (p *replay) tick(now core.Time) {
 // about to become one.
 //
 // A master that cannot commit counts only for a limited time. It may need a waiver from an operator, who
-// cannot be authenticated until the replay has ended.
+// cannot be authenticated until the replay has ended. The same applies at once to a forming cluster. A node that is
+// behind cannot know whether its cluster is still forming, because it may have lost its commit index in the restart.
 func (p *replay) awaitsMaster(now core.Time) bool {
 	node := p.r.node
 	reached := node.Master() != core.NoSeat || node.Role() >= core.RoleCandidate
-	stalled := now >= p.stalledAt && p.r.applier.applied >= node.HighestKnownCommit()
-	return reached && !p.blank && !stalled && !node.Forming()
+	stalled := (now >= p.stalledAt || node.Forming()) && p.r.applier.applied >= node.HighestKnownCommit()
+	return reached && !p.blank && !stalled
 }
 
 // due returns the time at which the node stops waiting for a master, or core.Never.

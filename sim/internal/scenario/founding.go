@@ -11,6 +11,7 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 	"github.com/openvstorage/arakoon-go/sim/internal/stage"
+	"github.com/openvstorage/arakoon-go/sim/internal/workload"
 )
 
 // foundingScenarios returns the scenarios in which a cluster is created from existing data, and its voters need a copy.
@@ -20,6 +21,8 @@ func foundingScenarios() []Scenario {
 			Bug: "serves-while-forming", script: runSlowCopy},
 		{Name: "copy-overridden", About: "the founder serves alone when the operator says so during the copy, and does not wait again after a restart",
 			script: runCopyOverridden},
+		{Name: "restart-into-forming", About: "a voter restarts with a log that ends while its cluster was forming, and serves no older state than before",
+			Bug: "forming-ends-grace", script: runRestartIntoForming},
 		{Name: "founder-lost", About: "the founder is lost before any copy votes: the operator recovers from a copy, and the founder cannot serve when it returns",
 			script: runFounderLost},
 		{Name: "two-never-come", About: "two of five intended voters never return, and every update needs the other three",
@@ -95,6 +98,38 @@ func runCopyOverridden(s *stage.Stage) string {
 	wr.Acked = append(wr.Acked, writeAll(s, 5).Acked...)
 	s.Restart(founder)
 	wr.Acked = append(wr.Acked, writeAll(s, 5).Acked...)
+	s.Net.Drop = nil
+	return verifyConverged(s, wr)
+}
+
+// runRestartIntoForming relies on the check reads-after-restart.
+func runRestartIntoForming(s *stage.Stage) string {
+	founder := s.Boot()
+	if founder == nil {
+		return ""
+	}
+	writeAll(s, 5)
+	convertWithoutCopies(s, founder)
+	s.Net.Drop = nil
+	voter := s.Others(founder)[0]
+	s.Until("the log of a voter lists the third one", 200, func() bool {
+		return s.Truth.Log.Configuration(voter.Ledger.Hard.Commit+1).Seats.Len() == 3 && voter.Truth == s.Truth && voter.Ledger.Votes()
+	})
+	voter.SlowDiskUntil = s.Now + s.Lease(100)
+	s.Master(50)
+	wr := writeAll(s, 5)
+	s.Until("the voter applies the updates", 20, func() bool { return voter.Machine.Applied() == s.Truth.Log.Prefix })
+
+	s.Crash(voter)
+	voter.SlowDiskUntil = 0
+	s.Net.Drop = func(_, to core.Seat, m core.Message) bool {
+		return to == voter.Seat && (m.Kind() == core.KindEntries || m.Kind() == core.KindAccept)
+	}
+	s.StartNode(voter)
+	s.Wait(15)
+	read := &cluster.Request{Op: workload.Operation{Query: command.Get{Key: "k"}, Consistency: workload.Dirty}, Node: voter.Id()}
+	s.Push(cluster.Event{At: s.Now, Kind: cluster.EvRequest, Node: voter.Id(), Life: voter.Life, Req: read})
+	s.Wait(5)
 	s.Net.Drop = nil
 	return verifyConverged(s, wr)
 }

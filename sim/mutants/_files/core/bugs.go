@@ -212,6 +212,7 @@ var (
 	BugReadsDuringReplay       = bug("reads-during-replay", "seed 130000000000024", "fresh-reads", "a restarted node serves reads while it replays its log")
 	BugReplayEndsAtContact     = bug("replay-ends-at-contact", "seed 8", "reads-after-restart", "a restarted node serves reads once it has applied the commit index that a master has announced")
 	BugGraceIgnoresMaster      = bug("grace-ignores-master", "seed 270", "reads-after-restart", "the grace period of a restarted node ends although the node has reached a master")
+	BugFormingEndsGrace        = bug("forming-ends-grace", "scenario restart-into-forming", "reads-after-restart", "a restarted node does not wait for a master if its own log ends while the cluster was forming")
 	BugKeepAliveBeforeGrant    = bug("keep-alive-before-grant", "seed 110000000000167", "client-leases", "the master evaluates a keep-alive before it has applied the grant that a follower has acknowledged")
 
 	// Responses to an earlier process or request.
