@@ -31,7 +31,7 @@ type members struct {
 	resumedBallot Ballot // ballot in which the master seeks re-election after a change of voters
 	reportAt      Time   // when to send the next progress report to the master
 	removal       removalNotice
-	admittedAt    Instance     // highest commit index in a ReportReply to this process
+	memberAt      Instance     // highest commit index in a ReportReply to this process
 	calls         []memberCall // the most recent calls, oldest first
 	heldID        uint64       // see Envelope.HeldID
 }

@@ -87,7 +87,7 @@ func (n *Node) Forget(dropProgress bool) Position {
 // without a prior Fetch.
 func (n *Node) forgetMembers() {
 	n.proposer.promotions.due = false
-	n.members.admittedAt = 0
+	n.members.memberAt = 0
 	if n.members.newestEpoch <= n.members.Epoch {
 		n.members.newestEpoch = 0
 	}

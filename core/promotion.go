@@ -194,7 +194,7 @@ func (n *Node) onReportReply(from Seat, m *ReportReply) {
 	if n.votes() {
 		return
 	}
-	n.noteAdmitted(m.Commit)
+	n.noteMember(m.Commit)
 	n.lease.seenMaster = from
 	n.lease.seenMasterUntil = n.now.Add(n.cfg.LeasePeriod)
 	// The master forgets an applicant after its own lease period. If that is much shorter than this node's,

@@ -168,7 +168,7 @@ type removalNotice struct {
 // A notice counts only once the sender's voters have chosen an entry. Until then, they may all lose their commit index
 // in a power failure and need this node's vote again, so its operator must not be told that it can be shut down.
 func (n *Node) onRemoval(env *Envelope, m *Removal) {
-	if m.Commit < env.Epoch || m.Commit < n.members.admittedAt {
+	if m.Commit < env.Epoch || m.Commit < n.members.memberAt {
 		return
 	}
 	ownCluster := n.identity.genesis == nil || env.Cluster == n.identity.genesis.Cluster
@@ -178,11 +178,11 @@ func (n *Node) onRemoval(env *Envelope, m *Removal) {
 	}
 }
 
-// noteAdmitted records that a master with the given commit index has responded to this node's report, and so has
+// noteMember records that a master with the given commit index has responded to this node's report, and so has
 // admitted it. That overrides the notices of peers with a lower commit index. A new member with a reused name would
 // otherwise exit if its first entries were slow to arrive.
-func (n *Node) noteAdmitted(commit Instance) {
-	n.members.admittedAt = max(n.members.admittedAt, commit)
+func (n *Node) noteMember(commit Instance) {
+	n.members.memberAt = max(n.members.memberAt, commit)
 	n.members.removal = removalNotice{}
 }
 
