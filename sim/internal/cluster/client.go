@@ -550,6 +550,11 @@ func (n *Node) Reply(r *Request, o outcome) {
 	w := n.W
 	r.Truth = n.Truth
 	// A follower only relays the master's result of a leader query.
+	if r.LeaderQuery != nil && o == Success && n.IsRunning() {
+		if master := n.Replica.Node().Master(); master != core.NoSeat {
+			r.Truth = w.Nodes[master].Truth // differs if the follower has committed nothing since the branches parted
+		}
+	}
 	fromStore := o == Success && r.Admin == nil && (r.LeaderQuery == nil || n.IsMaster || !r.afterVerdict)
 	// A request that has waited for the end of one dispute may be in flight when the next one begins.
 	if fromStore && r.afterVerdict && n.isRefuted() && r.Mismatches == n.Mismatches() {
