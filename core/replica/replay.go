@@ -81,12 +81,14 @@ func (p *replay) tick(now core.Time) {
 // about to become one.
 //
 // A master that cannot commit counts only for a limited time. It may need a waiver from an operator, who
-// cannot be authenticated until the replay has ended. The same applies at once to a forming cluster. A node that is
-// behind cannot know whether its cluster is still forming, because it may have lost its commit index in the restart.
+// cannot be authenticated until the replay has ended. The same applies at once to a forming cluster. A node with
+// unapplied entries cannot know whether its cluster is still forming, because a restart can lose the commit index.
 func (p *replay) awaitsMaster(now core.Time) bool {
 	node := p.r.node
 	reached := node.Master() != core.NoSeat || node.Role() >= core.RoleCandidate
-	stalled := (now >= p.stalledAt || node.Forming()) && p.r.applier.applied >= node.HighestKnownCommit()
+	applied := p.r.applier.applied
+	forming := node.Forming() && applied >= node.Last()
+	stalled := (now >= p.stalledAt || forming) && applied >= node.HighestKnownCommit()
 	return reached && !p.blank && !stalled
 }
 
