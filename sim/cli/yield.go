@@ -21,8 +21,9 @@ func yieldCommand() *cobra.Command {
 The default is the bugs that sweeps found for release 0.4.0, each after thousands of seeds.
 
 Each failed run is repeated with fewer bugs to find its cause. These further runs do not
-count towards the CPU time. The result varies with the seeds, so repeat the
-command before you judge a change to the simulator by it.
+count towards the CPU time. A bug that only changes the timing can lead a run into an
+unrelated failure, so look at the check that has failed. The result varies with the
+seeds, so repeat the command before you judge a change to the simulator by it.
 
 The exit status is 0 however many bugs were found, and 10 if a run fails without any.`,
 		Example: `  bin/arakoon-sim-mutants yield --cpu 30m --jobs 2`,

@@ -344,6 +344,7 @@ func (n *Node) iterate() {
 	inputs := n.Inbox
 	n.Inbox = n.spareInbox
 	n.spareInbox = nil
+	n.awaitsFlush = true
 	for i := range inputs {
 		n.handleInput(&inputs[i])
 		w.Checks.AfterEvent() // concurrent reads can observe the state between any two inputs
@@ -351,6 +352,7 @@ func (n *Node) iterate() {
 	n.submitConnUpdates()
 	now := n.Clk.At(w.Now)
 	out := n.Replica.Flush(now)
+	n.awaitsFlush = false
 	n.noteUnusual()
 	w.Checks.Flushed(n, inputs, out)
 	clear(inputs)

@@ -15,6 +15,7 @@ type processState struct {
 
 	Inbox              []Input // inputs for the next event loop iteration
 	Deferred           []Input // inputs set aside while expired timers are handled first
+	awaitsFlush        bool    // the replica has received inputs since its last flush
 	spareInbox         []Input // buffer to reuse for the next inbox
 	IterationScheduled bool    // the event queue holds the next iteration
 	timer              uint32  // timer generation, used to ignore stale wake-ups

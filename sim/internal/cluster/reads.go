@@ -55,7 +55,9 @@ func (n *Node) ServesWatches() bool {
 	if n.ClockFn() >= n.Replica.Reads().Freshness().Until {
 		return false
 	}
-	n.checkNotRefuted()
+	if !n.awaitsFlush { // only a flush publishes the freshness
+		n.checkNotRefuted()
+	}
 	return !n.W.Exceptions.Waive(exception.DivergedState, n.Diverged)
 }
 
