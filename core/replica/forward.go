@@ -280,7 +280,7 @@ func (f *forwarder) due(now core.Time) core.Time {
 	switch {
 	case f.count == 0:
 		return core.Never
-	case f.waiting.Waiting().Updates > 0 && (f.whyNoUpdates() != nil || f.leadsNewerBallot()), f.maySend(now):
+	case f.waiting.Waiting().Updates > 0 && (f.hasCancelled || f.whyNoUpdates() != nil || f.leadsNewerBallot()), f.maySend(now):
 		return now
 	default:
 		return max(now, min(f.oldest.Add(f.r.requestTimeout()), f.pollDue(), f.shedDue()))
