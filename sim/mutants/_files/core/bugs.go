@@ -147,7 +147,7 @@ var (
 	BugLossUnbounded    = bug("loss-unbounded", "scenario every-log", "", "a lost batch is assumed to extend beyond the end of the log, whatever follows it")
 
 	// The log and the store file.
-	BugDamageIsTorn          = bug("damage-is-torn", "seed 171", "exact-recovery", "recovery truncates a corrupt batch as a torn write although intact batches follow it")
+	BugDamageIsTorn          = bug("damage-is-torn", "seed 172", "exact-recovery", "recovery truncates a corrupt batch as a torn write although intact batches follow it")
 	BugSegmentUnnamed        = bug("segment-unnamed", "seed 1", "exact-recovery", "the directory is not synced after a log segment is created")
 	BugOpenNotSynced         = bug("open-not-synced", "seed 1", "exact-recovery", "log data that is read back during recovery is not made durable")
 	BugFullDiskStops         = bug("full-disk-stops", "scenario disk-full", "", "a node exits when the disk of its log is full")
