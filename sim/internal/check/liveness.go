@@ -96,6 +96,14 @@ func (n *node) stoppedByDispute() bool {
 	return n.W.DisputeUndecidable() && n.IsRunning() && n.Status().Verdict == core.VerdictUnverified
 }
 
+// awaitsOnlyAnOperator reports whether a dispute has stopped all nodes long after the last fault. If one node has a long
+// lease period, such a run would otherwise exceed the limit on events before its deadline.
+func (l *liveness) awaitsOnlyAnOperator() bool {
+	isActive := func(n *node) bool { return !n.stoppedByDispute() }
+	required := l.required()
+	return l.W.Now > l.from+livenessBound*int64(l.W.Opts.Lease) && len(required) > 0 && !slices.ContainsFunc(required, isActive)
+}
+
 // noteCampaign counts an election campaign. A node that cannot read its disk may start, campaign and stop
 // repeatedly until it is repaired.
 func (l *liveness) noteCampaign(n *node) {
@@ -142,7 +150,7 @@ func (l *liveness) Probe() {
 		l.W.ScheduleProbe()
 		return
 	}
-	if w.Now > l.Deadline {
+	if w.Now > l.Deadline || l.awaitsOnlyAnOperator() {
 		l.expired(missing, stalled)
 		return
 	}

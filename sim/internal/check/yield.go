@@ -5,6 +5,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
@@ -98,7 +99,8 @@ func (n *node) mayBeReplaced() bool {
 // It examines only kinds that are sent at once. A message that waits for a sync can precede an entry of that sync.
 func (n *node) checkQuietClaim(env *core.Envelope) *oracle.Violation {
 	kind := env.Msg.Kind()
-	if env.QuietFrom == 0 || kind != core.KindPreVote && kind != core.KindReport || n.Ledger.EverDamaged {
+	mayBeGone := n.Ledger.EverDamaged || n.W.Counts[config.FaultRollbackMost] > 0 // a later ballot may replace a chosen entry
+	if env.QuietFrom == 0 || kind != core.KindPreVote && kind != core.KindReport || mayBeGone {
 		return nil
 	}
 	g := n.Truth.Log
