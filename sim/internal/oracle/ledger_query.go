@@ -38,16 +38,6 @@ func (l *Ledger) HasAt(segment uint64, i core.Instance) bool {
 	return s != nil && slices.ContainsFunc(s.List, func(p Extent) bool { return slices.Contains(p.Entries, i) })
 }
 
-// HasAbove reports whether any segment after the given segment contains an entry for instance i.
-func (l *Ledger) HasAbove(segment uint64, i core.Instance) bool {
-	for other := range l.Extents { // iteration order does not affect the result
-		if other > segment && l.HasAt(other, i) {
-			return true
-		}
-	}
-	return false
-}
-
 // HeldChosen reports whether the value chosen at instance i has ever been durable in this log.
 func (l *Ledger) HeldChosen(i core.Instance, g *ChosenLog) bool {
 	digest, ok := g.Chosen(i)
