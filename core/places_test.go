@@ -368,3 +368,23 @@ func TestMembers_ARefusalVoidsTheProposalOfAnEarlierMaster(t *testing.T) {
 	c.refuses(request, ObstaclePromoteUnknown)
 	require.Greater(t, c.elect().node.Membership().Instance, before)
 }
+
+func TestMemberCall_ARefusalVoidsTheProposalOfAnEarlierMaster(t *testing.T) {
+	c := bootstrapped(t, "a b c d e")
+	first := c.elect()
+	before := first.node.Membership().Instance
+	origins := c.followers()[:2]
+	request := listedRequest(MemberOpPromote, 12345)
+	for k, h := range origins {
+		request.Call = uint64(1 + k)
+		c.step(h, ChangeMembers{Request: request})
+	}
+	c.run(4 * c.latency) // the origins learn the ballot in which the master would execute their calls
+
+	first.down = true
+	c.update()
+	k := slices.IndexFunc(origins, func(h *host) bool { return h != c.elect() })
+	c.seq = k // the same call continues
+	c.callIsRefused(origins[k], request, ObstacleUnknownID)
+	require.Greater(t, c.elect().node.Membership().Instance, before)
+}
