@@ -3,6 +3,7 @@ package core
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -232,13 +233,7 @@ func TestPlaces_AnEmptyNodeWithARemovedNameDoesNotExit(t *testing.T) {
 }
 
 func TestPlaces_AnEmptyNodeThatWasRefusedDoesNotExitOnceItHasJoinedAnOlderCluster(t *testing.T) {
-	c := newClusterOf(t, RuleMajority, nil)
-	for _, name := range []string{"a", "b", "c"} {
-		h := c.boot(name, "a b c")
-		h.cfg.MaxVersion = placesSince - 1
-		c.start(h)
-	}
-	c.update()
+	c := bootstrappedBeforePlaces(t, "a b c")
 	h := c.followers()[0]
 	c.must(MemberOpRemove, h.name(), "")
 	c.newDisk(h)
@@ -260,13 +255,7 @@ func TestPlaces_AnEmptyNodeThatWasRefusedDoesNotExitOnceItHasJoinedAnOlderCluste
 }
 
 func TestPlaces_AnEmptyNodeDoesNotExitWithTheOldLogOfAnOutdatedPeer(t *testing.T) {
-	c := newClusterOf(t, RuleMajority, nil)
-	for _, name := range []string{"a", "b", "c", "d", "e"} {
-		h := c.boot(name, "a b c d e")
-		h.cfg.MaxVersion = placesSince - 1
-		c.start(h)
-	}
-	c.update()
+	c := bootstrappedBeforePlaces(t, "a b c d e")
 	outdated, h := c.followers()[0], c.followers()[1]
 	outdated.down = true
 	c.must(MemberOpRemove, h.name(), "")
@@ -387,4 +376,16 @@ func TestMemberCall_ARefusalVoidsTheProposalOfAnEarlierMaster(t *testing.T) {
 	c.seq = k // the same call continues
 	c.callIsRefused(origins[k], request, ObstacleUnknownID)
 	require.Greater(t, c.elect().node.Membership().Instance, before)
+}
+
+// bootstrappedBeforePlaces returns a running cluster whose nodes lack protocol version 9.
+func bootstrappedBeforePlaces(t *testing.T, voters string) *cluster {
+	c := newClusterOf(t, RuleMajority, nil)
+	for name := range strings.FieldsSeq(voters) {
+		h := c.boot(name, voters)
+		h.cfg.MaxVersion = placesSince - 1
+		c.start(h)
+	}
+	c.update()
+	return c
 }

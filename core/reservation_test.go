@@ -149,13 +149,7 @@ func TestReservation_ARemovedNodeReturnsOnlyWithAnEmptyDisk(t *testing.T) {
 }
 
 func TestReservation_GoesToANewDiskThatHasCopiedALogFromBeforeVersion9(t *testing.T) {
-	c := newClusterOf(t, RuleMajority, nil)
-	for _, name := range []string{"a", "b", "c", "d", "e"} {
-		h := c.boot(name, "a b c d e")
-		h.cfg.MaxVersion = placesSince - 1
-		c.start(h)
-	}
-	c.update()
+	c := bootstrappedBeforePlaces(t, "a b c d e")
 	outdated, h := c.followers()[0], c.followers()[1]
 	c.isolate(outdated)
 	for k := range c.hosts {
