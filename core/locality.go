@@ -151,7 +151,7 @@ func (n *Node) noteChosen(i Instance, v Value) {
 		n.branch.quietFrom = i + 1
 	}
 	if b, ok := v.Barrier(); ok {
-		n.acceptor.damage.onBarrier(b)
+		n.onBarrier(i, b)
 	}
 	if !v.ChangesSetting() {
 		return

@@ -18,10 +18,9 @@ type Event struct {
 	// Period is the lease period. For ActRestart, it is the recovered
 	// HardState.LongestLease.
 	Period time.Duration
-	// Chosen and BatchLost describe a corrupt log, for ActRestart. Chosen is Restored.Chosen, and BatchLost
-	// reports that a voter has lost a batch with unknown contents.
-	Chosen    Instance
-	BatchLost bool
+	// Chosen and LostThrough describe a corrupt log, for ActRestart. Chosen is Restored.Chosen. LostThrough is the
+	// highest instance in which the node treats a vote as lost with a whole batch, or 0.
+	Chosen, LostThrough Instance
 	// Promised, Commit and Role are the node's state after the action.
 	Promised Ballot
 	Commit   Instance
@@ -71,6 +70,7 @@ const (
 	ActSendLoss // the node has reported the loss of a chosen entry whose ballot was at most Event.Ballot
 	ActHearLoss // a peer's loss with the bound Event.Ballot has shown that the node's entry is chosen
 	ActMend     // a chosen entry was stored with Event.Ballot, the ballot of the lost entry that it replaces
+	ActHeal     // the barrier of Event.Ballot has shown that a lost batch does not matter above Event.Instance
 
 	// These are the steps of a read that uses a read index. Package replica reports most of them, without the
 	// node's state.
@@ -84,7 +84,7 @@ const (
 )
 
 // IsRepair reports whether the action is a step of the repair of a corrupt log.
-func (a Action) IsRepair() bool { return ActSalvage <= a && a <= ActMend }
+func (a Action) IsRepair() bool { return ActSalvage <= a && a <= ActHeal }
 
 // IsRead reports whether the action is a step of a read that uses a read index.
 func (a Action) IsRead() bool { return a >= ActAwaitIndex }
@@ -92,7 +92,7 @@ func (a Action) IsRead() bool { return a >= ActAwaitIndex }
 var actionNames = [...]string{"", "Start", "Promise", "Master", "Propose", "Accept", "Sync", "Commit",
 	"Learn", "CatchUp", "LeaseReq", "Grant", "Hold", "StepDown", "Genesis", "Adopt", "Restart",
 	"Install", "Release", "HandOver", "Setting", "Follow", "Take", "Held", "Drop", "Switch",
-	"Salvage", "SendLoss", "HearLoss", "Mend",
+	"Salvage", "SendLoss", "HearLoss", "Mend", "Heal",
 	"AwaitIndex", "AskIndex", "AnswerIndex", "UseIndex", "AwaitVoters", "Confirm", "AnswerConfirmed"}
 
 // String returns the name of the action as it appears in traces. tla/DESIGN.md maps these names to
@@ -129,7 +129,7 @@ func (n *Node) Restarted() []Event {
 	events := []Event{e}
 	events[0].GrantEnd = n.lease.quarantineEnd
 	events[0].Chosen = n.acceptor.damage.chosen
-	events[0].BatchLost = n.acceptor.damage.extentUnknown
+	events[0].LostThrough = n.acceptor.damage.lostThrough
 	// Take the epoch from the setting, which is available even if the node has a state machine but
 	// has lost its log.
 	events[0].Instance = n.locality.setting.Members.Epoch

@@ -4,6 +4,7 @@ import (
 	"math/bits"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/model/refine"
 )
 
 // If Bounds.Replace is set, the cluster has an additional learner that replaces one voter. Any
@@ -65,14 +66,20 @@ func (e *Explorer) voters(i core.Instance) uint8 {
 	return (1<<e.bounds.seats() - 1) &^ (1 << (e.bounds.Replace - 1))
 }
 
-// newIDs returns the member ID of each node after the replacement. The removed voter has ID 0.
-func (b *Bounds) newIDs() []core.MemberID {
-	ids := make([]core.MemberID, b.seats())
-	for seat := range ids {
-		ids[seat] = core.MemberID(seat + 1)
+// firstVoters returns the voters of a cluster in which the given number of nodes vote.
+func firstVoters(count int) refine.Voters {
+	voters := refine.Voters{LastID: core.MemberID(count)}
+	for seat := range count {
+		voters.BySeat = append(voters.BySeat, core.Member{ID: core.MemberID(seat + 1), Incarnation: incarnationOf(seat)})
 	}
-	ids[b.Replace-1] = 0
-	return ids
+	return voters
+}
+
+// newVoters returns the voters after the replacement.
+func (b *Bounds) newVoters() refine.Voters {
+	voters := firstVoters(b.seats())
+	voters.BySeat[b.Replace-1] = core.Member{}
+	return voters
 }
 
 // withinBallotBound reports whether the old and the new voters have each started at most

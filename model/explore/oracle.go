@@ -21,20 +21,15 @@ type oracle struct {
 
 // newOracle returns an oracle whose state reflects the initial start of each node.
 func newOracle(b *Bounds, starts []transition, describeValue func(hash uint64) string) *oracle {
-	alpha, delta := b.window()
-	genesis := core.Genesis{Alpha: alpha, Delta: delta}
-	members := make([]core.MemberID, b.seats())
-	for k := range b.Nodes {
-		members[k] = core.MemberID(k + 1)
-	}
 	// The explorer does not model clocks, so it assumes that any timeout may already have elapsed.
-	s := refine.NewRun(refine.Config{Members: members, Delta: genesis.ChangeDelay(), Timeless: true,
-		DescribeValue: describeValue})
+	s := refine.NewRun(refine.Config{Seats: b.seats(), Timeless: true, DescribeValue: describeValue})
 	for k := range starts {
 		if reason := applyToSpec(s, &starts[k]); reason != "" {
 			panic("explore: the specification rejects the initial state: " + reason)
 		}
 	}
+	genesis, _ := b.cluster()
+	s.Bootstrap(firstVoters(b.Nodes), genesis.ChangeDelay())
 	return &oracle{from: s, to: s, scratch: &refine.Run{}}
 }
 
@@ -93,7 +88,7 @@ func (e *Explorer) checkSpec() *violation {
 			o.from.CopyTo(o.scratch)
 			o.to = o.scratch
 			if e.change.at != 0 {
-				o.to.AddConfiguration(e.change.at, e.boundary(), e.bounds.newIDs())
+				o.to.AddConfiguration(e.change.at, e.boundary(), e.bounds.newVoters())
 			}
 		}
 		if reason := applyToSpec(o.to, t); reason != "" {
@@ -107,19 +102,20 @@ func (e *Explorer) checkSpec() *violation {
 // success, or the reason why an event was rejected.
 func applyToSpec(s *refine.Run, t *transition) string {
 	seat := core.Seat(t.seat)
+	disk := incarnationOf(int(seat))
 	rest := t.events
 	if len(rest) > 0 && rest[0].Action == core.ActRestart {
 		found := 1
 		for found < len(rest) && rest[found].Action == core.ActHeld {
 			found++
 		}
-		if reason := s.Restart(seat, refine.Disk{}, frozenNow, rest[:found]); reason != "" {
+		if reason := s.Restart(seat, refine.Disk{ID: disk}, frozenNow, rest[:found]); reason != "" {
 			return reason
 		}
 		rest = rest[found:]
 	}
 	for k := range rest {
-		if reason := s.Step(seat, true, frozenNow, &rest[k]); reason != "" {
+		if reason := s.Step(seat, disk, frozenNow, &rest[k]); reason != "" {
 			return reason
 		}
 	}

@@ -7,6 +7,7 @@ type (
 	Ballot  = int64
 	Inst    = int64
 	Value   = int64
+	Member  = int64
 	Time    = int64
 	Process = int64
 	Request = int64
@@ -26,8 +27,8 @@ type Focus struct {
 // Constants supplies the constants of the module. Each method must accept any arguments, including
 // 0 and values that no step has used. This package does not modify the returned slices.
 type Constants interface {
-	// The only node that may start the ballot.
-	Owner(Ballot) Node
+	// The member ID that is part of the ballot.
+	Owner(Ballot) Member
 	// The lease period of the ballot's master.
 	Period(Ballot) Time
 	// The number of instances beyond its commit index in which a master may propose.
@@ -35,7 +36,12 @@ type Constants interface {
 	// If the value changes the voters when it is chosen at the instance, the first instance that the
 	// new voters decide. Otherwise 0.
 	Boundary(Inst, Value) Inst
-	// The quorums of the voters that a value names. Value 0 names the initial voters.
+	// The member ID under which a value names the disk as a voter, or 0. Value 0 names the initial
+	// voters.
+	MemberOf(Value, Node) Member
+	// The highest member ID that has been assigned, according to the value.
+	LastMember(Value) Member
+	// The quorums of the voters that a value names.
 	Quorums(Value) []NodeSet
 }
 
@@ -63,8 +69,8 @@ type State struct {
 	Candidate Map[bool] // [Node -> BOOLEAN]
 	// Whether the node has been elected and has not left its ballot.
 	Master Map[bool] // [Node -> BOOLEAN]
-	// The instance that a master must commit before it serves reads.
-	Barrier Map[Inst] // [Node -> Inst]
+	// The instance that the master of the ballot must commit before it serves reads.
+	Barrier Map[Inst] // [Ballot -> Inst]
 	// The lowest promise that a restart can recover.
 	DiskPromise Map[Ballot] // [Node -> Ballot]
 	// The earliest epoch that a restart can recover.
@@ -108,6 +114,8 @@ type State struct {
 	DiskCommit Map[Inst] // [Node -> Inst]
 	// Whether a node has reported the loss of a chosen entry, with that bound on its ballot.
 	Loss Map[Map[bool]] // [Inst -> [Ballot -> BOOLEAN]]
+	// Whether a node has forgotten a vote for that proposal. Only the invariants use this variable.
+	Forgotten Map[Map[bool]] // [Ballot -> [Inst -> BOOLEAN]]
 	// The node's monotonic clock.
 	Clock Map[Time] // [Node -> Time]
 	// Whether the clocks have ever violated the bound on their drift.
@@ -195,6 +203,7 @@ func (s *State) share() {
 	s.SentValue.share()
 	s.DiskCommit.share()
 	s.Loss.share()
+	s.Forgotten.share()
 	s.Clock.share()
 	s.Grant.share()
 	s.GrantEnd.share()
@@ -232,130 +241,191 @@ func (s *State) MentionProcess(value Process) { s.mentionedProcess.Set(value, tr
 // MentionRequest adds a value to those that quantifiers over Request visit.
 func (s *State) MentionRequest(value Request) { s.mentionedRequest.Set(value, true) }
 
+// ActionNames lists the names of the actions in the module. It must not be modified.
+var ActionNames = [...]string{
+	"StartElection",
+	"Promise",
+	"BecomeMaster",
+	"Follow",
+	"StepDown",
+	"Propose",
+	"Accept",
+	"Commit",
+	"LearnCommit",
+	"Send",
+	"Take",
+	"Collapse",
+	"Install",
+	"Switch",
+	"SyncEntry",
+	"SyncHardState",
+	"Restart",
+	"Wipe",
+	"RecordCommit",
+	"Salvage",
+	"SendLoss",
+	"HearLoss",
+	"Mend",
+	"Heal",
+	"Tick",
+	"Jump",
+	"LeaseRequest",
+	"LeaseGrant",
+	"SendGrant",
+	"LeaseHold",
+	"HandOver",
+	"Release",
+	"Drop",
+	"Read",
+	"BeginRead",
+	"AskReadIndex",
+	"AnswerReadIndex",
+	"AwaitVoters",
+	"Confirm",
+	"AnswerConfirmed",
+	"FinishRead",
+}
+
 // Rules lists the guards of all actions. It must not be modified.
 var Rules = []*Rule{
-	0:   {Action: "StartElection", Names: []string{"ballots-not-unique"}, Text: "The ballot belongs to the node."},
+	0:   {Action: "StartElection", Names: []string{"ballots-not-unique", "blank-campaigns"}, Text: "The ballot has the member ID under which the node's epoch names this disk."},
 	1:   {Action: "StartElection", Names: []string{"ballot-reused"}, Text: "The ballot is higher than the node's promise."},
 	2:   {Action: "StartElection", Names: []string{"grants-ignored-own"}, Text: "The node has no unexpired grant to another node."},
 	3:   {Action: "Promise", Names: []string{"prepare-before-sync", "promise-not-persisted"}, Text: "The ballot's owner has synced its own promise."},
-	4:   {Action: "Promise", Names: []string{"promise-lowered"}, Text: "The ballot is at least as high as the node's promise."},
-	5:   {Action: "Promise", Names: []string{"grants-ignored"}, Text: "The node has no unexpired grant to another node, and is not in quarantine after a restart."},
-	6:   {Action: "Promise", Names: []string{"promise-replaced"}, Text: "The master keeps the promises that elected it, so a later repetition has no effect."},
-	7:   {Action: "BecomeMaster", Names: []string{"elected-twice"}, Text: "The node is a candidate."},
-	8:   {Action: "BecomeMaster", Names: []string{"election-one-short"}, Text: "The nodes are a quorum of the candidate's epoch."},
-	9:   {Action: "BecomeMaster", Names: []string{"stale-promise"}, Text: "Each of them has made a promise for the candidate's ballot."},
-	10:  {Action: "BecomeMaster", Names: []string{"promise-before-sync", "promise-not-persisted"}, Text: "Each of these promises is on disk."},
-	11:  {Action: "BecomeMaster", Names: []string{"stale-leads"}, Text: "No promise reports a higher commit index than the candidate's."},
-	12:  {Action: "BecomeMaster", Names: []string{"barrier-too-low"}, Text: "The promises show that no earlier ballot can choose an instance after the barrier."},
-	13:  {Action: "Follow", Names: []string{"follows-candidate"}, Text: "The ballot has had a master."},
-	14:  {Action: "Follow", Names: []string{"follows-old-epoch"}, Text: "The ballot does not belong to an earlier epoch than the node."},
-	15:  {Action: "Follow", Names: []string{"promise-lowered"}, Text: "The ballot is higher than the node's promise."},
-	16:  {Action: "Propose", Names: []string{"follower-proposes"}, Text: "The node is master."},
-	17:  {Action: "Propose", Names: []string{"proposes-committed"}, Text: "The instance is above the master's commit index."},
-	18:  {Action: "Propose", Names: []string{"proposes-twice"}, Text: "The master has not proposed for the instance before."},
-	19:  {Action: "Propose", Names: []string{"no-window"}, Text: "The instance is at most Delta above the commit index, so the master knows its voters."},
-	20:  {Action: "Propose", Names: []string{"boundary-ignored"}, Text: "The instance belongs to the master's epoch."},
-	21:  {Action: "Propose", Names: []string{"value-not-reported"}, Text: "The value is not empty. Unless it is new, a promise has reported it intact."},
-	22:  {Action: "Propose", Names: []string{"gap-filled-blindly"}, Text: "If no promise has reported the value, they show that no earlier ballot can choose one."},
-	23:  {Action: "Propose", Names: []string{"not-highest-ballot", "any-report"}, Text: "The promises show that no ballot above that of the reported value can choose one."},
-	24:  {Action: "Accept", Names: []string{"parked-survives"}, Text: "The master of the ballot has proposed this value for the instance."},
-	25:  {Action: "Accept", Names: []string{"accept-ignores-promise"}, Text: "The ballot is the one that the node has promised."},
-	26:  {Action: "Accept", Names: []string{"accepts-committed"}, Text: "The instance is above the node's commit index."},
-	27:  {Action: "Accept", Names: []string{"entry-lowered"}, Text: "The node has no entry of a higher ballot for the instance."},
-	28:  {Action: "Commit", Names: []string{"follower-commits"}, Text: "The node is master."},
-	29:  {Action: "Commit", Names: []string{"commit-skips"}, Text: "The instance directly follows the commit index."},
-	30:  {Action: "Commit", Names: []string{"quorum-one-short", "old-voters-choose"}, Text: "The nodes are a quorum of the master's epoch."},
-	31:  {Action: "Commit", Names: []string{"vote-before-sync", "old-ballot-counted"}, Text: "Each of them has synced the master's proposal."},
-	32:  {Action: "Commit", Names: []string{"change-at-once", "rules-too-soon"}, Text: "A change of voters takes effect at least Delta instances later, and after all earlier changes."},
-	33:  {Action: "LearnCommit", Names: []string{"master-catches-up"}, Text: "The node is not master."},
-	34:  {Action: "LearnCommit", Names: []string{"accept-proves-previous"}, Text: "The master of the ballot has committed the instance."},
-	35:  {Action: "LearnCommit", Names: []string{"commit-older-ballot"}, Text: "Up to that instance, the node has intact entries of the same ballot."},
-	36:  {Action: "Send", Names: []string{"sends-uncommitted"}, Text: "The node has committed the instance."},
-	37:  {Action: "Take", Names: []string{"master-catches-up"}, Text: "The node is not master."},
-	38:  {Action: "Take", Names: []string{"take-skips"}, Text: "The instance directly follows the commit index."},
-	39:  {Action: "Take", Names: []string{"takes-unchosen"}, Text: "A node has sent the entry as committed."},
-	40:  {Action: "Collapse", Names: []string{"collapse-too-far"}, Text: "The node has committed the instance."},
-	41:  {Action: "Install", Names: []string{"master-catches-up"}, Text: "The node is not master."},
-	42:  {Action: "Install", Names: []string{"snapshot-mislabelled"}, Text: "All instances up to that of the snapshot have been sent as committed."},
-	43:  {Action: "Switch", Names: []string{"ballot-goes-on"}, Text: "A node leaves its ballot before it enters another epoch."},
-	44:  {Action: "Switch", Names: []string{"switch-too-early"}, Text: "The node has committed all instances before the epoch."},
-	45:  {Action: "Switch", Names: []string{"switch-back"}, Text: "The epoch is not earlier than the node's."},
-	46:  {Action: "SyncEntry", Names: []string{"vote-unwritten"}, Text: "The node has written the entry since its last restart."},
-	47:  {Action: "SyncHardState", Names: []string{"syncs-unwritten"}, Text: "The node has reached that promise and that epoch."},
-	48:  {Action: "Restart", Names: []string{"install-forgets-promise"}, Text: "The recovered promise is at least the synced one, and the node has made it."},
-	49:  {Action: "Restart", Names: []string{"roll-not-written"}, Text: "The recovered epoch is at least the synced one, and the node has been in it."},
-	50:  {Action: "Restart", Names: []string{"period-lowered-early"}, Text: "The recovered lease period is not shorter than the node's grants require."},
-	51:  {Action: "Restart", Names: []string{"restart-commits"}, Text: "The node has committed the recovered commit index."},
-	52:  {Action: "Restart", Names: []string{"checkpoint-forgotten"}, Text: "The recovered commit index is at least that of the node's checkpoint."},
-	53:  {Action: "Restart", Names: []string{"held-cut-behind", "rewrite-drops-votes"}, Text: "Each synced entry is recovered, or is known to be lost."},
-	54:  {Action: "Restart", Names: []string{"corruption-unnoticed"}, Text: "Each intact entry was proposed in its ballot."},
-	55:  {Action: "Restart", Names: []string{"quarantine-skipped"}, Text: "The quarantine outlasts the recovered lease period."},
-	56:  {Action: "RecordCommit", Names: []string{"records-uncommitted"}, Text: "The node has committed the instance."},
-	57:  {Action: "Salvage", Names: []string{"salvages-unchosen"}, Text: "The instance is above the commit index, and the log has recorded it as committed."},
-	58:  {Action: "Salvage", Names: []string{"salvages-superseded"}, Text: "The log has not synced an entry of a higher ballot for the instance."},
-	59:  {Action: "Salvage", Names: []string{"salvages-corrupt"}, Text: "The entry is intact, so it was proposed in its ballot."},
-	60:  {Action: "SendLoss", Names: []string{"loss-unchosen"}, Text: "The instance is above the commit index, and the log has recorded it as committed."},
-	61:  {Action: "SendLoss", Names: []string{"loss-bound-too-low"}, Text: "The bound is at least the ballot of the entry that the log had synced."},
-	62:  {Action: "HearLoss", Names: []string{"loss-unreported"}, Text: "A peer has reported the loss."},
-	63:  {Action: "HearLoss", Names: []string{"loss-own-entry-lost"}, Text: "The node has an intact entry for the instance above its commit index."},
-	64:  {Action: "HearLoss", Names: []string{"loss-any-entry"}, Text: "The entry has at least the reported ballot, or the node is in every quorum of the instance."},
-	65:  {Action: "Mend", Names: []string{"mends-uncommitted"}, Text: "The node has committed the instance."},
-	66:  {Action: "Mend", Names: []string{"mend-lowers-ballot"}, Text: "The ballot is at least that of the committed entry."},
-	67:  {Action: "Mend", Names: []string{"mends-with-bound"}, Text: "The ballot is that of an actual entry for the instance, and not only an upper bound."},
-	68:  {Action: "Tick", Names: []string{"clock-runs-backwards"}, Text: "No clock runs backwards."},
-	69:  {Action: "Tick", Names: []string{"clock-stops"}, Text: "No clock advances more than 4 % further than any other."},
-	70:  {Action: "LeaseRequest", Names: []string{"candidate-requests"}, Text: "The node is master."},
-	71:  {Action: "LeaseRequest", Names: []string{"lease-too-long"}, Text: "The lease ends at most one period after the request is sent."},
-	72:  {Action: "LeaseGrant", Names: []string{"grant-unrequested"}, Text: "The master of the ballot has sent the request."},
-	73:  {Action: "LeaseGrant", Names: []string{"grant-ignores-promise"}, Text: "The ballot is the one that the node has promised."},
-	74:  {Action: "LeaseGrant", Names: []string{"grant-before-switch"}, Text: "The node has entered the epoch of the ballot."},
-	75:  {Action: "LeaseGrant", Names: []string{"lease-ignores-drift", "grant-own-period"}, Text: "The grant outlasts the master's period in spite of clock drift."},
-	76:  {Action: "SendGrant", Names: []string{"grant-not-made"}, Text: "The node has granted the request since its last restart."},
-	77:  {Action: "SendGrant", Names: []string{"grant-not-durable"}, Text: "The promise of the ballot is on disk."},
-	78:  {Action: "SendGrant", Names: []string{"epoch-not-durable"}, Text: "The epoch of the ballot is on disk."},
-	79:  {Action: "SendGrant", Names: []string{"period-not-durable"}, Text: "The lease period is on disk, unless a later grant has replaced this one."},
-	80:  {Action: "LeaseHold", Names: []string{"lease-minority"}, Text: "The nodes are a quorum of the master's epoch."},
-	81:  {Action: "LeaseHold", Names: []string{"lease-rounds-mixed", "lease-from-ack"}, Text: "Each of them has sent a grant for a lease that lasts this long."},
-	82:  {Action: "HandOver", Names: []string{"releases-foreign-ballot"}, Text: "The node has been the master of the ballot."},
-	83:  {Action: "HandOver", Names: []string{"handover-keeps-lease"}, Text: "The node is no longer master."},
-	84:  {Action: "Release", Names: []string{"release-unannounced"}, Text: "The master has released the ballot."},
-	85:  {Action: "Release", Names: []string{"release-drops-any-grant"}, Text: "The grant is for that ballot, or for an earlier one of the same owner."},
-	86:  {Action: "Drop", Names: []string{"master-drops-grant"}, Text: "The node is not master."},
-	87:  {Action: "Drop", Names: []string{"drops-foreign-grant"}, Text: "The grant is for one of its own ballots."},
-	88:  {Action: "Read", Names: []string{"follower-reads"}, Text: "The node is master."},
-	89:  {Action: "Read", Names: []string{"reads-before-barrier"}, Text: "It has committed its barrier."},
-	90:  {Action: "Read", Names: []string{"lease-goes-on"}, Text: "The instance after its commit index belongs to its epoch."},
-	91:  {Action: "Read", Names: []string{"read-without-lease"}, Text: "Its lease has not expired."},
-	92:  {Action: "BeginRead", Names: []string{"read-joins-request"}, Text: "The process has not sent the request yet."},
-	93:  {Action: "AskReadIndex", Names: []string{"request-number-reused"}, Text: "The request has a higher number than all earlier ones of the process."},
-	94:  {Action: "AnswerReadIndex", Names: []string{"index-before-request"}, Text: "The process has sent the request."},
-	95:  {Action: "AnswerReadIndex", Names: []string{"follower-reads"}, Text: "The node is master."},
-	96:  {Action: "AnswerReadIndex", Names: []string{"reads-before-barrier"}, Text: "It has committed its barrier."},
-	97:  {Action: "AnswerReadIndex", Names: []string{"lease-goes-on"}, Text: "The instance after its commit index belongs to its epoch."},
-	98:  {Action: "AnswerReadIndex", Names: []string{"read-without-lease"}, Text: "Its lease has not expired."},
-	99:  {Action: "AnswerReadIndex", Names: []string{"index-too-low"}, Text: "The index is at least the master's commit index."},
-	100: {Action: "AwaitVoters", Names: []string{"awaits-unsent"}, Text: "The process p has sent its request."},
-	101: {Action: "AwaitVoters", Names: []string{"request-joins-round"}, Text: "The process m has not sent its request yet."},
-	102: {Action: "Confirm", Names: []string{"confirms-unsent"}, Text: "The process has sent the request."},
-	103: {Action: "Confirm", Names: []string{"confirm-ignores-promise"}, Text: "The node has promised no higher ballot."},
-	104: {Action: "AnswerConfirmed", Names: []string{"index-before-request"}, Text: "The process has sent the request."},
-	105: {Action: "AnswerConfirmed", Names: []string{"follower-reads"}, Text: "The node is master."},
-	106: {Action: "AnswerConfirmed", Names: []string{"reads-before-barrier"}, Text: "It has committed its barrier."},
-	107: {Action: "AnswerConfirmed", Names: []string{"lease-goes-on"}, Text: "The instance after its commit index belongs to its epoch."},
-	108: {Action: "AnswerConfirmed", Names: []string{"confirmed-by-minority"}, Text: "The nodes are a quorum of the master's epoch."},
-	109: {Action: "AnswerConfirmed", Names: []string{"stale-confirmation", "origin-confirms-any-ballot"}, Text: "Each of the others has confirmed the master's ballot after the request was sent."},
-	110: {Action: "AnswerConfirmed", Names: []string{"index-too-low"}, Text: "The index is at least the master's commit index."},
-	111: {Action: "FinishRead", Names: []string{"index-of-older-request"}, Text: "A master has responded with the index to the read's request, or to a later one."},
-	112: {Action: "FinishRead", Names: []string{"read-before-index"}, Text: "The node has committed the index."},
+	4:   {Action: "Promise", Names: []string{"blank-promises"}, Text: "The ballot's epoch names this disk as a voter."},
+	5:   {Action: "Promise", Names: []string{"promise-lowered"}, Text: "The ballot is at least as high as the node's promise."},
+	6:   {Action: "Promise", Names: []string{"grants-ignored"}, Text: "The node has no unexpired grant to another node, and is not in quarantine after a restart."},
+	7:   {Action: "Promise", Names: []string{"promise-replaced"}, Text: "The master keeps the promises that elected it, so a later repetition has no effect."},
+	8:   {Action: "BecomeMaster", Names: []string{"elected-twice"}, Text: "The node is a candidate."},
+	9:   {Action: "BecomeMaster", Names: []string{"election-one-short"}, Text: "The nodes are a quorum of the candidate's epoch."},
+	10:  {Action: "BecomeMaster", Names: []string{"stale-promise"}, Text: "Each of them has made a promise for the candidate's ballot."},
+	11:  {Action: "BecomeMaster", Names: []string{"promise-before-sync", "promise-not-persisted"}, Text: "Each of these promises is on disk."},
+	12:  {Action: "BecomeMaster", Names: []string{"stale-leads"}, Text: "No promise reports a higher commit index than the candidate's."},
+	13:  {Action: "BecomeMaster", Names: []string{"barrier-too-low"}, Text: "The promises show that no earlier ballot can choose an instance after the barrier."},
+	14:  {Action: "Follow", Names: []string{"follows-candidate"}, Text: "The ballot has had a master."},
+	15:  {Action: "Follow", Names: []string{"follows-old-epoch"}, Text: "The ballot does not belong to an earlier epoch than the node."},
+	16:  {Action: "Follow", Names: []string{"promise-lowered"}, Text: "The ballot is higher than the node's promise."},
+	17:  {Action: "Propose", Names: []string{"follower-proposes"}, Text: "The node is master."},
+	18:  {Action: "Propose", Names: []string{"proposes-committed"}, Text: "The instance is above the master's commit index."},
+	19:  {Action: "Propose", Names: []string{"proposes-twice"}, Text: "The master has not proposed for the instance before."},
+	20:  {Action: "Propose", Names: []string{"no-window"}, Text: "The instance is at most Delta above the commit index, so the master knows its voters."},
+	21:  {Action: "Propose", Names: []string{"boundary-ignored"}, Text: "The instance belongs to the master's epoch."},
+	22:  {Action: "Propose", Names: []string{"value-not-reported"}, Text: "The value is not empty. Unless it is new, a promise has reported it intact."},
+	23:  {Action: "Propose", Names: []string{"gap-filled-blindly"}, Text: "If no promise has reported the value, they show that no earlier ballot can choose one."},
+	24:  {Action: "Propose", Names: []string{"not-highest-ballot", "any-report"}, Text: "The promises show that no ballot above that of the reported value can choose one."},
+	25:  {Action: "Accept", Names: []string{"parked-survives"}, Text: "The master of the ballot has proposed this value for the instance."},
+	26:  {Action: "Accept", Names: []string{"accept-ignores-promise"}, Text: "The ballot is the one that the node has promised."},
+	27:  {Action: "Accept", Names: []string{"blank-accepts"}, Text: "The ballot's epoch names this disk as a voter."},
+	28:  {Action: "Accept", Names: []string{"accept-before-switch"}, Text: "The node has entered the epoch of the ballot."},
+	29:  {Action: "Accept", Names: []string{"accepts-committed"}, Text: "The instance is above the node's commit index."},
+	30:  {Action: "Accept", Names: []string{"entry-lowered"}, Text: "The node has no entry of a higher ballot for the instance."},
+	31:  {Action: "Commit", Names: []string{"follower-commits"}, Text: "The node is master."},
+	32:  {Action: "Commit", Names: []string{"commit-skips"}, Text: "The instance directly follows the commit index."},
+	33:  {Action: "Commit", Names: []string{"quorum-one-short", "old-voters-choose", "learner-counted"}, Text: "The nodes are a quorum of the master's epoch."},
+	34:  {Action: "Commit", Names: []string{"vote-before-sync", "old-ballot-counted"}, Text: "Each of them has synced the master's proposal."},
+	35:  {Action: "Commit", Names: []string{"change-at-once", "rules-too-soon"}, Text: "A change of voters takes effect at least Delta instances later, and after all earlier changes."},
+	36:  {Action: "Commit", Names: []string{"same-id-again"}, Text: "A change of voters admits a disk only under a member ID that has not been assigned yet."},
+	37:  {Action: "Commit", Names: []string{"last-id-lowered"}, Text: "It does not lower the highest assigned member ID."},
+	38:  {Action: "LearnCommit", Names: []string{"master-catches-up"}, Text: "The node is not master."},
+	39:  {Action: "LearnCommit", Names: []string{"accept-proves-previous"}, Text: "The master of the ballot has committed the instance."},
+	40:  {Action: "LearnCommit", Names: []string{"commit-older-ballot"}, Text: "Up to that instance, the node has intact entries of the same ballot."},
+	41:  {Action: "Send", Names: []string{"sends-uncommitted"}, Text: "The node has committed the instance."},
+	42:  {Action: "Take", Names: []string{"master-catches-up"}, Text: "The node is not master."},
+	43:  {Action: "Take", Names: []string{"take-skips"}, Text: "The instance directly follows the commit index."},
+	44:  {Action: "Take", Names: []string{"takes-unchosen"}, Text: "A node has sent the entry as committed."},
+	45:  {Action: "Collapse", Names: []string{"collapse-too-far"}, Text: "The node has committed the instance."},
+	46:  {Action: "Install", Names: []string{"master-catches-up"}, Text: "The node is not master."},
+	47:  {Action: "Install", Names: []string{"snapshot-mislabelled"}, Text: "All instances up to that of the snapshot have been sent as committed."},
+	48:  {Action: "Switch", Names: []string{"ballot-goes-on"}, Text: "A node leaves its ballot before it enters another epoch."},
+	49:  {Action: "Switch", Names: []string{"switch-too-early"}, Text: "The node has committed all instances before the epoch."},
+	50:  {Action: "Switch", Names: []string{"switch-back"}, Text: "The epoch is not earlier than the node's."},
+	51:  {Action: "SyncEntry", Names: []string{"vote-unwritten"}, Text: "The node has written the entry since its last restart."},
+	52:  {Action: "SyncEntry", Names: []string{"vote-before-epoch"}, Text: "The epoch of the ballot is on disk."},
+	53:  {Action: "SyncHardState", Names: []string{"syncs-unwritten"}, Text: "The node has reached that promise and that epoch."},
+	54:  {Action: "Restart", Names: []string{"install-forgets-promise", "damage-lowers-promise"}, Text: "The recovered promise is at least the synced one, and the node has made it."},
+	55:  {Action: "Restart", Names: []string{"roll-not-written"}, Text: "The recovered epoch is at least the synced one, and the node has been in it."},
+	56:  {Action: "Restart", Names: []string{"period-lowered-early"}, Text: "The recovered lease period is not shorter than the node's grants require."},
+	57:  {Action: "Restart", Names: []string{"restart-commits"}, Text: "The node has committed the recovered commit index."},
+	58:  {Action: "Restart", Names: []string{"checkpoint-forgotten"}, Text: "The recovered commit index is at least that of the node's checkpoint."},
+	59:  {Action: "Restart", Names: []string{"held-cut-behind", "rewrite-drops-votes", "lost-batch-forgotten"}, Text: "Each synced entry is recovered, or is known to be lost."},
+	60:  {Action: "Restart", Names: []string{"corruption-unnoticed"}, Text: "Each intact entry was proposed in its ballot."},
+	61:  {Action: "Restart", Names: []string{"quarantine-skipped"}, Text: "The quarantine outlasts the recovered lease period."},
+	62:  {Action: "Wipe", Names: []string{"identity-reused"}, Text: "No set of voters has named a disk with this identity."},
+	63:  {Action: "RecordCommit", Names: []string{"records-uncommitted"}, Text: "The node has committed the instance."},
+	64:  {Action: "Salvage", Names: []string{"salvages-unchosen"}, Text: "The instance is above the commit index, and the log has recorded it as committed."},
+	65:  {Action: "Salvage", Names: []string{"salvages-superseded"}, Text: "The log has not synced an entry of a higher ballot for the instance."},
+	66:  {Action: "Salvage", Names: []string{"salvages-corrupt", "salvages-with-bound"}, Text: "The entry is intact, so it was proposed in its ballot."},
+	67:  {Action: "SendLoss", Names: []string{"loss-unchosen"}, Text: "The instance is above the commit index, and the log has recorded it as committed."},
+	68:  {Action: "SendLoss", Names: []string{"loss-bound-too-low"}, Text: "The bound is at least the ballot of the entry that the log had synced."},
+	69:  {Action: "HearLoss", Names: []string{"loss-unreported"}, Text: "A peer has reported the loss."},
+	70:  {Action: "HearLoss", Names: []string{"loss-own-entry-lost"}, Text: "The node has an intact entry for the instance above its commit index."},
+	71:  {Action: "HearLoss", Names: []string{"loss-any-entry"}, Text: "The entry has at least the reported ballot, or the node is in every quorum of the instance."},
+	72:  {Action: "Mend", Names: []string{"mends-uncommitted"}, Text: "The node has committed the instance."},
+	73:  {Action: "Mend", Names: []string{"mend-lowers-ballot"}, Text: "The ballot is at least that of the committed entry."},
+	74:  {Action: "Mend", Names: []string{"mends-with-bound"}, Text: "The ballot is that of an actual entry for the instance, and not only an upper bound."},
+	75:  {Action: "Heal", Names: []string{"heals-unelected"}, Text: "The ballot has had a master."},
+	76:  {Action: "Heal", Names: []string{"heals-before-barrier"}, Text: "The instances are above the ballot's barrier."},
+	77:  {Action: "Heal", Names: []string{"heals-before-epoch"}, Text: "None of them precedes the ballot's epoch."},
+	78:  {Action: "Heal", Names: []string{"heals-recorded"}, Text: "The log has not recorded any of them as committed."},
+	79:  {Action: "Heal", Names: []string{"heals-with-old-barrier"}, Text: "The ballot is higher than the bounds of the lost entries."},
+	80:  {Action: "Heal", Names: []string{"heals-with-old-epoch"}, Text: "The ballot does not belong to an earlier epoch than the node."},
+	81:  {Action: "Tick", Names: []string{"clock-runs-backwards"}, Text: "No clock runs backwards."},
+	82:  {Action: "Tick", Names: []string{"clock-stops"}, Text: "No clock advances more than 4 % further than any other."},
+	83:  {Action: "LeaseRequest", Names: []string{"candidate-requests"}, Text: "The node is master."},
+	84:  {Action: "LeaseRequest", Names: []string{"lease-too-long"}, Text: "The lease ends at most one period after the request is sent."},
+	85:  {Action: "LeaseGrant", Names: []string{"grant-unrequested"}, Text: "The master of the ballot has sent the request."},
+	86:  {Action: "LeaseGrant", Names: []string{"grant-ignores-promise"}, Text: "The ballot is the one that the node has promised."},
+	87:  {Action: "LeaseGrant", Names: []string{"blank-grants"}, Text: "The ballot's epoch names this disk as a voter."},
+	88:  {Action: "LeaseGrant", Names: []string{"grant-before-switch"}, Text: "The node has entered the epoch of the ballot."},
+	89:  {Action: "LeaseGrant", Names: []string{"lease-ignores-drift", "grant-own-period"}, Text: "The grant outlasts the master's period in spite of clock drift."},
+	90:  {Action: "SendGrant", Names: []string{"grant-not-made"}, Text: "The node has granted the request since its last restart."},
+	91:  {Action: "SendGrant", Names: []string{"grant-not-durable"}, Text: "The promise of the ballot is on disk."},
+	92:  {Action: "SendGrant", Names: []string{"epoch-not-durable"}, Text: "The epoch of the ballot is on disk."},
+	93:  {Action: "SendGrant", Names: []string{"period-not-durable"}, Text: "The lease period is on disk, unless a later grant has replaced this one."},
+	94:  {Action: "LeaseHold", Names: []string{"lease-minority"}, Text: "The nodes are a quorum of the master's epoch."},
+	95:  {Action: "LeaseHold", Names: []string{"lease-rounds-mixed", "lease-from-ack"}, Text: "Each of them has sent a grant for a lease that lasts this long."},
+	96:  {Action: "HandOver", Names: []string{"releases-foreign-ballot"}, Text: "The node has been the master of the ballot."},
+	97:  {Action: "HandOver", Names: []string{"handover-keeps-lease"}, Text: "The node is no longer master."},
+	98:  {Action: "Release", Names: []string{"release-unannounced"}, Text: "The master has released the ballot."},
+	99:  {Action: "Release", Names: []string{"release-drops-any-grant"}, Text: "The grant is for that ballot, or for an earlier one of the same owner."},
+	100: {Action: "Drop", Names: []string{"master-drops-grant"}, Text: "The node is not master."},
+	101: {Action: "Drop", Names: []string{"drops-foreign-grant"}, Text: "The grant is for one of its own ballots."},
+	102: {Action: "Read", Names: []string{"follower-reads"}, Text: "The node is master."},
+	103: {Action: "Read", Names: []string{"reads-before-barrier"}, Text: "It has committed its barrier."},
+	104: {Action: "Read", Names: []string{"lease-goes-on", "boundary-crossed-late"}, Text: "The instance after its commit index belongs to its epoch."},
+	105: {Action: "Read", Names: []string{"read-without-lease"}, Text: "Its lease has not expired."},
+	106: {Action: "BeginRead", Names: []string{"read-joins-request"}, Text: "The process has not sent the request yet."},
+	107: {Action: "AskReadIndex", Names: []string{"request-number-reused"}, Text: "The request has a higher number than all earlier ones of the process."},
+	108: {Action: "AnswerReadIndex", Names: []string{"index-before-request"}, Text: "The process has sent the request."},
+	109: {Action: "AnswerReadIndex", Names: []string{"follower-reads"}, Text: "The node is master."},
+	110: {Action: "AnswerReadIndex", Names: []string{"reads-before-barrier"}, Text: "It has committed its barrier."},
+	111: {Action: "AnswerReadIndex", Names: []string{"lease-goes-on", "boundary-crossed-late"}, Text: "The instance after its commit index belongs to its epoch."},
+	112: {Action: "AnswerReadIndex", Names: []string{"read-without-lease"}, Text: "Its lease has not expired."},
+	113: {Action: "AnswerReadIndex", Names: []string{"index-too-low"}, Text: "The index is at least the master's commit index."},
+	114: {Action: "AwaitVoters", Names: []string{"awaits-unsent"}, Text: "The process p has sent its request."},
+	115: {Action: "AwaitVoters", Names: []string{"request-joins-round"}, Text: "The process m has not sent its request yet."},
+	116: {Action: "Confirm", Names: []string{"confirms-unsent"}, Text: "The process has sent the request."},
+	117: {Action: "Confirm", Names: []string{"confirm-ignores-promise"}, Text: "The node has promised no higher ballot."},
+	118: {Action: "AnswerConfirmed", Names: []string{"index-before-request"}, Text: "The process has sent the request."},
+	119: {Action: "AnswerConfirmed", Names: []string{"follower-reads"}, Text: "The node is master."},
+	120: {Action: "AnswerConfirmed", Names: []string{"reads-before-barrier"}, Text: "It has committed its barrier."},
+	121: {Action: "AnswerConfirmed", Names: []string{"lease-goes-on", "boundary-crossed-late"}, Text: "The instance after its commit index belongs to its epoch."},
+	122: {Action: "AnswerConfirmed", Names: []string{"confirmed-by-minority"}, Text: "The nodes are a quorum of the master's epoch."},
+	123: {Action: "AnswerConfirmed", Names: []string{"stale-confirmation", "origin-confirms-any-ballot"}, Text: "Each of the others has confirmed the master's ballot after the request was sent."},
+	124: {Action: "AnswerConfirmed", Names: []string{"index-too-low"}, Text: "The index is at least the master's commit index."},
+	125: {Action: "FinishRead", Names: []string{"index-of-older-request"}, Text: "A master has responded with the index to the read's request, or to a later one."},
+	126: {Action: "FinishRead", Names: []string{"read-before-index"}, Text: "The node has committed the index."},
 }
 
 // meanings holds the comment of each constant, variable and action.
 var meanings = map[string]string{
-	"Owner":           "The only node that may start the ballot.",
+	"Owner":           "The member ID that is part of the ballot.",
 	"Period":          "The lease period of the ballot's master.",
 	"Delta":           "The number of instances beyond its commit index in which a master may propose.",
 	"Boundary":        "If the value changes the voters when it is chosen at the instance, the first instance that the new voters decide. Otherwise 0.",
-	"Quorums":         "The quorums of the voters that a value names. Value 0 names the initial voters.",
+	"MemberOf":        "The member ID under which a value names the disk as a voter, or 0. Value 0 names the initial voters.",
+	"LastMember":      "The highest member ID that has been assigned, according to the value.",
+	"Quorums":         "The quorums of the voters that a value names.",
 	"promised":        "The highest ballot that the node has promised. A candidate or master uses this ballot.",
 	"accepted":        "The ballot of each log entry. For a lost entry, an upper bound on its ballot.",
 	"value":           "The value of each log entry, or 0 if it is lost. Up to the commit index, the values that make up the node's state machine.",
@@ -363,7 +433,7 @@ var meanings = map[string]string{
 	"epoch":           "The node's epoch. An epoch consists of the instances that one set of voters decides, and is identified by the first of them. The initial epoch is 0.",
 	"candidate":       "Whether the node is collecting promises.",
 	"master":          "Whether the node has been elected and has not left its ballot.",
-	"barrier":         "The instance that a master must commit before it serves reads.",
+	"barrier":         "The instance that the master of the ballot must commit before it serves reads.",
 	"diskPromise":     "The lowest promise that a restart can recover.",
 	"diskEpoch":       "The earliest epoch that a restart can recover.",
 	"diskPeriod":      "The shortest lease period that a restart can recover.",
@@ -385,6 +455,7 @@ var meanings = map[string]string{
 	"sentCommit":      "The instance up to which all values have been sent.",
 	"diskCommit":      "The highest commit index that the node's log has recorded.",
 	"loss":            "Whether a node has reported the loss of a chosen entry, with that bound on its ballot.",
+	"forgotten":       "Whether a node has forgotten a vote for that proposal. Only the invariants use this variable.",
 	"clock":           "The node's monotonic clock.",
 	"drifted":         "Whether the clocks have ever violated the bound on their drift.",
 	"grant":           "The ballot to which the node has last granted a lease.",
@@ -426,11 +497,13 @@ var meanings = map[string]string{
 	"SyncEntry":       "SyncEntry: the node's entry of ballot b for instance i becomes durable.",
 	"SyncHardState":   "SyncHardState: from now on, a restart recovers at least the promise b, the epoch e and the lease period t. Only a later grant can lower that period.",
 	"Restart":         "Restart: the node crashes and loses its memory. From its disk, it recovers the promise b, the epoch e, the lease period t, the commit index k, and the ballots and values of the entries after k. It may recover any of its unsynced writes, and any entry may be lost to corruption. Until the time end, it is in quarantine: it behaves as if it had granted a lease to b. These rules are also the assumption that a disk keeps what it has synced.",
+	"Wipe":            "Wipe: a machine with an empty disk takes the identity n, and any state under that identity is gone. The disk can copy the chosen values, but it has no vote until Commit admits it under a new member ID. The code satisfies the rule by drawing each identity at random.",
 	"RecordCommit":    "RecordCommit: the node's log durably records the commit index k.",
 	"Salvage":         "Salvage: the node reads the entry of ballot b for instance i from its own corrupt log, and identifies it as chosen. The last two rules make the same assumption about the disk as those of Restart.",
 	"SendLoss":        "SendLoss: the node reports that it has lost a chosen entry whose ballot was at most b.",
 	"HearLoss":        "HearLoss: the node identifies its own entry for instance i as chosen, because a peer has reported the loss of that instance with the bound b.",
 	"Mend":            "Mend: the node stores the committed value of instance i with the ballot b of the lost entry that the value replaces.",
+	"Heal":            "Heal: the node has lost a batch of unknown contents, so Restart has marked its entries after instance k as lost, with its promise at that time as the bound. It now treats them as empty, because it has committed the barrier of the higher ballot b (onBarrier in core/damage.go).",
 	"Tick":            "Tick: time passes, and the clocks now have the given readings. Its guards are the bound on the drift of clocks. Only the theorems that exclude a Jump depend on them.",
 	"Jump":            "Jump: the clocks take any readings, for example because a machine was paused with its clock.",
 	"LeaseRequest":    "LeaseRequest: the master requests a lease that ends at the time t on its clock.",
@@ -456,13 +529,13 @@ type StartElection struct {
 	B Ballot
 }
 
-// Name implements [Action].
-func (StartElection) Name() string { return "StartElection" }
+// Index implements [Action].
+func (StartElection) Index() int { return 0 }
 
 // Check implements [Action].
 func (a StartElection) Check(s *State) *Rule {
-	// The ballot belongs to the node.
-	if !(s.Constants.Owner(a.B) == a.N) && s.Ignored != Rules[0] {
+	// The ballot has the member ID under which the node's epoch names this disk.
+	if !((s.Constants.MemberOf(s.Voters.At(s.Epoch.At(a.N)), a.N) != 0) && (s.Constants.MemberOf(s.Voters.At(s.Epoch.At(a.N)), a.N) == s.Constants.Owner(a.B))) && s.Ignored != Rules[0] {
 		return Rules[0]
 	}
 	// The ballot is higher than the node's promise.
@@ -505,14 +578,18 @@ func (a StartElection) Apply(s *State) {
 // Explain implements [Action].
 func (a StartElection) Explain(s *State, rule *Rule, x *Explanation) {
 	if rule == Rules[0] {
-		x.require(x.read("n", "Node", a.N), "be", x.read("Owner", "Node", s.Constants.Owner(a.B), x.read("b", "Ballot", a.B)))
+		if !(s.Constants.MemberOf(s.Voters.At(s.Epoch.At(a.N)), a.N) != 0) {
+			x.require(x.read("MemberOf", "Member", s.Constants.MemberOf(s.Voters.At(s.Epoch.At(a.N)), a.N), x.read("voters", "Value", s.Voters.At(s.Epoch.At(a.N)), x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N))), x.read("n", "Node", a.N)), "differ from", operand{sort: "", value: int64(0)})
+		} else {
+			x.require(x.read("MemberOf", "Member", s.Constants.MemberOf(s.Voters.At(s.Epoch.At(a.N)), a.N), x.read("voters", "Value", s.Voters.At(s.Epoch.At(a.N)), x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N))), x.read("n", "Node", a.N)), "be", x.read("Owner", "Member", s.Constants.Owner(a.B), x.read("b", "Ballot", a.B)))
+		}
 	}
 	if rule == Rules[1] {
 		x.require(x.read("b", "Ballot", a.B), "be above", x.read("promised", "Ballot", s.Promised.At(a.N), x.read("n", "Node", a.N)))
 	}
 	if rule == Rules[2] {
 		x.require(x.read("grantEnd", "Time", s.GrantEnd.At(a.N), x.read("n", "Node", a.N)), "be at most", x.read("clock", "Time", s.Clock.At(a.N), x.read("n", "Node", a.N)))
-		x.require(x.read("Owner", "Node", s.Constants.Owner(s.Grant.At(a.N)), x.read("grant", "Ballot", s.Grant.At(a.N), x.read("n", "Node", a.N))), "be", x.read("Owner", "Node", s.Constants.Owner(a.B), x.read("b", "Ballot", a.B)))
+		x.require(x.read("Owner", "Member", s.Constants.Owner(s.Grant.At(a.N)), x.read("grant", "Ballot", s.Grant.At(a.N), x.read("n", "Node", a.N))), "be", x.read("Owner", "Member", s.Constants.Owner(a.B), x.read("b", "Ballot", a.B)))
 	}
 }
 
@@ -522,26 +599,32 @@ type Promise struct {
 	B Ballot
 }
 
-// Name implements [Action].
-func (Promise) Name() string { return "Promise" }
+// Index implements [Action].
+func (Promise) Index() int { return 1 }
 
 // Check implements [Action].
 func (a Promise) Check(s *State) *Rule {
 	// The ballot's owner has synced its own promise.
-	if !((a.B > 0) && (s.DiskPromise.At(s.Constants.Owner(a.B)) >= a.B)) && s.Ignored != Rules[3] {
+	if !((a.B > 0) && !a.nodes(s).all(nil, func(o1 Node) bool {
+		return !((s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(a.B)), o1) != 0) && (s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(a.B)), o1) == s.Constants.Owner(a.B)) && (s.DiskPromise.At(o1) >= a.B))
+	})) && s.Ignored != Rules[3] {
 		return Rules[3]
 	}
-	// The ballot is at least as high as the node's promise.
-	if !(a.B >= s.Promised.At(a.N)) && s.Ignored != Rules[4] {
+	// The ballot's epoch names this disk as a voter.
+	if !(s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(a.B)), a.N) != 0) && s.Ignored != Rules[4] {
 		return Rules[4]
 	}
-	// The node has no unexpired grant to another node, and is not in quarantine after a restart.
-	if !((s.GrantEnd.At(a.N) <= s.Clock.At(a.N)) || (s.Constants.Owner(s.Grant.At(a.N)) == s.Constants.Owner(a.B))) && s.Ignored != Rules[5] {
+	// The ballot is at least as high as the node's promise.
+	if !(a.B >= s.Promised.At(a.N)) && s.Ignored != Rules[5] {
 		return Rules[5]
 	}
-	// The master keeps the promises that elected it, so a later repetition has no effect.
-	if s.Electors.At(a.B).At(a.N) && s.Ignored != Rules[6] {
+	// The node has no unexpired grant to another node, and is not in quarantine after a restart.
+	if !((s.GrantEnd.At(a.N) <= s.Clock.At(a.N)) || (s.Constants.Owner(s.Grant.At(a.N)) == s.Constants.Owner(a.B))) && s.Ignored != Rules[6] {
 		return Rules[6]
+	}
+	// The master keeps the promises that elected it, so a later repetition has no effect.
+	if s.Electors.At(a.B).At(a.N) && s.Ignored != Rules[7] {
+		return Rules[7]
 	}
 	return nil
 }
@@ -576,19 +659,41 @@ func (a Promise) Explain(s *State, rule *Rule, x *Explanation) {
 		if !(a.B > 0) {
 			x.require(x.read("b", "Ballot", a.B), "be above", operand{sort: "", value: int64(0)})
 		} else {
-			x.require(x.read("b", "Ballot", a.B), "be at most", x.read("diskPromise", "Ballot", s.DiskPromise.At(s.Constants.Owner(a.B)), x.read("Owner", "Node", s.Constants.Owner(a.B), x.read("b", "Ballot", a.B))))
+			a.nodes(s).all(nil, func(o2 Node) bool {
+				return func() bool {
+					if !((s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(a.B)), o2) != 0) && (s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(a.B)), o2) == s.Constants.Owner(a.B))) {
+						if !(s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(a.B)), o2) != 0) {
+							x.require(x.read("MemberOf", "Member", s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(a.B)), o2), x.read("voters", "Value", s.Voters.At(s.BallotEpoch.At(a.B)), x.read("ballotEpoch", "Inst", s.BallotEpoch.At(a.B), x.read("b", "Ballot", a.B))), x.read("o", "Node", o2)), "differ from", operand{sort: "", value: int64(0)})
+						} else {
+							x.require(x.read("MemberOf", "Member", s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(a.B)), o2), x.read("voters", "Value", s.Voters.At(s.BallotEpoch.At(a.B)), x.read("ballotEpoch", "Inst", s.BallotEpoch.At(a.B), x.read("b", "Ballot", a.B))), x.read("o", "Node", o2)), "be", x.read("Owner", "Member", s.Constants.Owner(a.B), x.read("b", "Ballot", a.B)))
+						}
+					} else {
+						x.require(x.read("diskPromise", "Ballot", s.DiskPromise.At(o2), x.read("o", "Node", o2)), "be at least", x.read("b", "Ballot", a.B))
+					}
+					return true
+				}()
+			})
 		}
 	}
 	if rule == Rules[4] {
-		x.require(x.read("b", "Ballot", a.B), "be at least", x.read("promised", "Ballot", s.Promised.At(a.N), x.read("n", "Node", a.N)))
+		x.require(x.read("MemberOf", "Member", s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(a.B)), a.N), x.read("voters", "Value", s.Voters.At(s.BallotEpoch.At(a.B)), x.read("ballotEpoch", "Inst", s.BallotEpoch.At(a.B), x.read("b", "Ballot", a.B))), x.read("n", "Node", a.N)), "differ from", operand{sort: "", value: int64(0)})
 	}
 	if rule == Rules[5] {
-		x.require(x.read("grantEnd", "Time", s.GrantEnd.At(a.N), x.read("n", "Node", a.N)), "be at most", x.read("clock", "Time", s.Clock.At(a.N), x.read("n", "Node", a.N)))
-		x.require(x.read("Owner", "Node", s.Constants.Owner(s.Grant.At(a.N)), x.read("grant", "Ballot", s.Grant.At(a.N), x.read("n", "Node", a.N))), "be", x.read("Owner", "Node", s.Constants.Owner(a.B), x.read("b", "Ballot", a.B)))
+		x.require(x.read("b", "Ballot", a.B), "be at least", x.read("promised", "Ballot", s.Promised.At(a.N), x.read("n", "Node", a.N)))
 	}
 	if rule == Rules[6] {
+		x.require(x.read("grantEnd", "Time", s.GrantEnd.At(a.N), x.read("n", "Node", a.N)), "be at most", x.read("clock", "Time", s.Clock.At(a.N), x.read("n", "Node", a.N)))
+		x.require(x.read("Owner", "Member", s.Constants.Owner(s.Grant.At(a.N)), x.read("grant", "Ballot", s.Grant.At(a.N), x.read("n", "Node", a.N))), "be", x.read("Owner", "Member", s.Constants.Owner(a.B), x.read("b", "Ballot", a.B)))
+	}
+	if rule == Rules[7] {
 		x.require(x.read("electors", "", s.Electors.At(a.B).At(a.N), x.read("b", "Ballot", a.B), x.read("n", "Node", a.N)), "be", operand{value: false})
 	}
+}
+
+func (a Promise) nodes(s *State) NodeSet {
+	nodes := s.nodes
+	nodes = nodes.With(a.N)
+	return nodes
 }
 
 // BecomeMaster: the promises of the nodes in q elect the candidate. It must commit the instance
@@ -599,36 +704,36 @@ type BecomeMaster struct {
 	Last Inst
 }
 
-// Name implements [Action].
-func (BecomeMaster) Name() string { return "BecomeMaster" }
+// Index implements [Action].
+func (BecomeMaster) Index() int { return 2 }
 
 // Check implements [Action].
 func (a BecomeMaster) Check(s *State) *Rule {
 	// The node is a candidate.
-	if !s.Candidate.At(a.N) && s.Ignored != Rules[7] {
-		return Rules[7]
+	if !s.Candidate.At(a.N) && s.Ignored != Rules[8] {
+		return Rules[8]
 	}
 	// The nodes are a quorum of the candidate's epoch.
-	if !contains(s.Constants.Quorums(s.Voters.At(s.Epoch.At(a.N))), a.Q) && s.Ignored != Rules[8] {
-		return Rules[8]
+	if !contains(s.Constants.Quorums(s.Voters.At(s.Epoch.At(a.N))), a.Q) && s.Ignored != Rules[9] {
+		return Rules[9]
 	}
 	// Each of them has made a promise for the candidate's ballot.
 	if !a.Q.all(nil, func(a1 Node) bool {
 		return s.PromiseMade.At(a1).At(s.Promised.At(a.N))
-	}) && s.Ignored != Rules[9] {
-		return Rules[9]
+	}) && s.Ignored != Rules[10] {
+		return Rules[10]
 	}
 	// Each of these promises is on disk.
 	if !a.Q.all(nil, func(a2 Node) bool {
 		return s.DiskPromise.At(a2) >= s.Promised.At(a.N)
-	}) && s.Ignored != Rules[10] {
-		return Rules[10]
+	}) && s.Ignored != Rules[11] {
+		return Rules[11]
 	}
 	// No promise reports a higher commit index than the candidate's.
 	if !a.Q.all(nil, func(a3 Node) bool {
 		return s.ReportedCommit.At(a3).At(s.Promised.At(a.N)) <= s.Commit.At(a.N)
-	}) && s.Ignored != Rules[11] {
-		return Rules[11]
+	}) && s.Ignored != Rules[12] {
+		return Rules[12]
 	}
 	// The promises show that no earlier ballot can choose an instance after the barrier.
 	if !allOf(s.Constants.Quorums(s.Voters.At(s.Epoch.At(a.N))), func(q1 NodeSet) bool {
@@ -638,8 +743,8 @@ func (a BecomeMaster) Check(s *State) *Rule {
 					(s.ReportedBallot.At(a4).At(s.Promised.At(a.N)).At(i1) == 0)
 			}))
 		})
-	}) && s.Ignored != Rules[12] {
-		return Rules[12]
+	}) && s.Ignored != Rules[13] {
+		return Rules[13]
 	}
 	return nil
 }
@@ -652,33 +757,34 @@ func (a BecomeMaster) Apply(s *State) {
 		s.MentionNode(element1)
 	}
 	x1 := s.Promised.At(a.N)
-	x2 := tabulate(func(from1 int64) int64 {
+	x2 := max(a.Last, s.Commit.At(a.N))
+	x3 := tabulate(func(from1 int64) int64 {
 		return a.Q.next(from1)
 	}, func(a5 Node) bool {
 		return a.Q.Has(a5)
 	})
-	x3 := s.Epoch.At(a.N)
-	x4 := choose[Ballot]((s.EpochEnd.At(s.Epoch.At(a.N)) != 0) && ((s.Decided+1) >= s.EpochEnd.At(s.Epoch.At(a.N))), s.Fence.At(s.Epoch.At(a.N)), max(s.Fence.At(s.Epoch.At(a.N)), s.Promised.At(a.N)))
-	x5 := s.Commit.At(a.N)
+	x4 := s.Epoch.At(a.N)
+	x5 := choose[Ballot]((s.EpochEnd.At(s.Epoch.At(a.N)) != 0) && ((s.Decided+1) >= s.EpochEnd.At(s.Epoch.At(a.N))), s.Fence.At(s.Epoch.At(a.N)), max(s.Fence.At(s.Epoch.At(a.N)), s.Promised.At(a.N)))
+	x6 := s.Commit.At(a.N)
 	s.Candidate.Set(a.N, false)
 	s.Master.Set(a.N, true)
-	s.Barrier.Set(a.N, a.Last)
+	s.Barrier.Set(x1, x2)
 	s.Elected.Set(x1, true)
-	*s.Electors.Edit(x1) = x2
-	s.Fence.Set(x3, x4)
-	s.Announced.Set(x1, x5)
+	*s.Electors.Edit(x1) = x3
+	s.Fence.Set(x4, x5)
+	s.Announced.Set(x1, x6)
 	s.LeaseEnd.Set(a.N, 0)
 }
 
 // Explain implements [Action].
 func (a BecomeMaster) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[7] {
+	if rule == Rules[8] {
 		x.require(x.read("candidate", "", s.Candidate.At(a.N), x.read("n", "Node", a.N)), "be", operand{value: true})
 	}
-	if rule == Rules[8] {
+	if rule == Rules[9] {
 		x.require(x.read("q", "", a.Q), "be in", x.read("Quorums", "", s.Constants.Quorums(s.Voters.At(s.Epoch.At(a.N))), x.read("voters", "Value", s.Voters.At(s.Epoch.At(a.N)), x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N)))))
 	}
-	if rule == Rules[9] {
+	if rule == Rules[10] {
 		_ = a.Q.all(nil, func(a6 Node) bool {
 			return s.PromiseMade.At(a6).At(s.Promised.At(a.N)) ||
 				func() bool {
@@ -687,7 +793,7 @@ func (a BecomeMaster) Explain(s *State, rule *Rule, x *Explanation) {
 				}()
 		})
 	}
-	if rule == Rules[10] {
+	if rule == Rules[11] {
 		_ = a.Q.all(nil, func(a7 Node) bool {
 			return (s.DiskPromise.At(a7) >= s.Promised.At(a.N)) ||
 				func() bool {
@@ -696,7 +802,7 @@ func (a BecomeMaster) Explain(s *State, rule *Rule, x *Explanation) {
 				}()
 		})
 	}
-	if rule == Rules[11] {
+	if rule == Rules[12] {
 		_ = a.Q.all(nil, func(a8 Node) bool {
 			return (s.ReportedCommit.At(a8).At(s.Promised.At(a.N)) <= s.Commit.At(a.N)) ||
 				func() bool {
@@ -705,7 +811,7 @@ func (a BecomeMaster) Explain(s *State, rule *Rule, x *Explanation) {
 				}()
 		})
 	}
-	if rule == Rules[12] {
+	if rule == Rules[13] {
 		_ = allOf(s.Constants.Quorums(s.Voters.At(s.Epoch.At(a.N))), func(q2 NodeSet) bool {
 			return !q2.all(nil, func(a9 Node) bool {
 				return !(a.Q.Has(a9) && a.allInst(s, a.Last+1, noHigh, func(i2 Inst) bool {
@@ -754,22 +860,22 @@ type Follow struct {
 	B Ballot
 }
 
-// Name implements [Action].
-func (Follow) Name() string { return "Follow" }
+// Index implements [Action].
+func (Follow) Index() int { return 3 }
 
 // Check implements [Action].
 func (a Follow) Check(s *State) *Rule {
 	// The ballot has had a master.
-	if !s.Elected.At(a.B) && s.Ignored != Rules[13] {
-		return Rules[13]
-	}
-	// The ballot does not belong to an earlier epoch than the node.
-	if !(s.BallotEpoch.At(a.B) >= s.Epoch.At(a.N)) && s.Ignored != Rules[14] {
+	if !s.Elected.At(a.B) && s.Ignored != Rules[14] {
 		return Rules[14]
 	}
-	// The ballot is higher than the node's promise.
-	if !(a.B > s.Promised.At(a.N)) && s.Ignored != Rules[15] {
+	// The ballot does not belong to an earlier epoch than the node.
+	if !(s.BallotEpoch.At(a.B) >= s.Epoch.At(a.N)) && s.Ignored != Rules[15] {
 		return Rules[15]
+	}
+	// The ballot is higher than the node's promise.
+	if !(a.B > s.Promised.At(a.N)) && s.Ignored != Rules[16] {
+		return Rules[16]
 	}
 	return nil
 }
@@ -785,13 +891,13 @@ func (a Follow) Apply(s *State) {
 
 // Explain implements [Action].
 func (a Follow) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[13] {
+	if rule == Rules[14] {
 		x.require(x.read("elected", "", s.Elected.At(a.B), x.read("b", "Ballot", a.B)), "be", operand{value: true})
 	}
-	if rule == Rules[14] {
+	if rule == Rules[15] {
 		x.require(x.read("ballotEpoch", "Inst", s.BallotEpoch.At(a.B), x.read("b", "Ballot", a.B)), "be at least", x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N)))
 	}
-	if rule == Rules[15] {
+	if rule == Rules[16] {
 		x.require(x.read("b", "Ballot", a.B), "be above", x.read("promised", "Ballot", s.Promised.At(a.N), x.read("n", "Node", a.N)))
 	}
 }
@@ -801,8 +907,8 @@ type StepDown struct {
 	N Node
 }
 
-// Name implements [Action].
-func (StepDown) Name() string { return "StepDown" }
+// Index implements [Action].
+func (StepDown) Index() int { return 4 }
 
 // Check implements [Action].
 func (a StepDown) Check(s *State) *Rule {
@@ -830,52 +936,52 @@ type Propose struct {
 	Top Ballot
 }
 
-// Name implements [Action].
-func (Propose) Name() string { return "Propose" }
+// Index implements [Action].
+func (Propose) Index() int { return 5 }
 
 // Check implements [Action].
 func (a Propose) Check(s *State) *Rule {
 	// The node is master.
-	if !s.Master.At(a.N) && s.Ignored != Rules[16] {
-		return Rules[16]
-	}
-	// The instance is above the master's commit index.
-	if !(a.I > s.Commit.At(a.N)) && s.Ignored != Rules[17] {
+	if !s.Master.At(a.N) && s.Ignored != Rules[17] {
 		return Rules[17]
 	}
-	// The master has not proposed for the instance before.
-	if !(s.Accepted.At(a.N).At(a.I) < s.Promised.At(a.N)) && s.Ignored != Rules[18] {
+	// The instance is above the master's commit index.
+	if !(a.I > s.Commit.At(a.N)) && s.Ignored != Rules[18] {
 		return Rules[18]
 	}
-	// The instance is at most Delta above the commit index, so the master knows its voters.
-	if !(a.I <= (s.Commit.At(a.N) + s.Constants.Delta())) && s.Ignored != Rules[19] {
+	// The master has not proposed for the instance before.
+	if !(s.Accepted.At(a.N).At(a.I) < s.Promised.At(a.N)) && s.Ignored != Rules[19] {
 		return Rules[19]
 	}
-	// The instance belongs to the master's epoch.
-	if !((s.Epoch.At(a.N) <= a.I) && ((s.EpochEnd.At(s.Epoch.At(a.N)) == 0) || (a.I < s.EpochEnd.At(s.Epoch.At(a.N))))) && s.Ignored != Rules[20] {
+	// The instance is at most Delta above the commit index, so the master knows its voters.
+	if !(a.I <= (s.Commit.At(a.N) + s.Constants.Delta())) && s.Ignored != Rules[20] {
 		return Rules[20]
+	}
+	// The instance belongs to the master's epoch.
+	if !((s.Epoch.At(a.N) <= a.I) && ((s.EpochEnd.At(s.Epoch.At(a.N)) == 0) || (a.I < s.EpochEnd.At(s.Epoch.At(a.N))))) && s.Ignored != Rules[21] {
+		return Rules[21]
 	}
 	// The value is not empty. Unless it is new, a promise has reported it intact.
 	if !((a.V != 0) && ((a.Top == 0) || !a.nodes(s).all(nil, func(a1 Node) bool {
 		return !(s.Electors.At(s.Promised.At(a.N)).At(a1) && (s.ReportedBallot.At(a1).At(s.Promised.At(a.N)).At(a.I) == a.Top) && (s.ReportedValue.At(a1).At(s.Promised.At(a.N)).At(a.I) == a.V))
-	}))) && s.Ignored != Rules[21] {
-		return Rules[21]
+	}))) && s.Ignored != Rules[22] {
+		return Rules[22]
 	}
 	// If no promise has reported the value, they show that no earlier ballot can choose one.
 	if !(!(a.Top == 0) || allOf(s.Constants.Quorums(s.Voters.At(s.Epoch.At(a.N))), func(q1 NodeSet) bool {
 		return !q1.all(nil, func(a2 Node) bool {
 			return !(s.Electors.At(s.Promised.At(a.N)).At(a2) && (s.ReportedBallot.At(a2).At(s.Promised.At(a.N)).At(a.I) <= 0))
 		})
-	})) && s.Ignored != Rules[22] {
-		return Rules[22]
+	})) && s.Ignored != Rules[23] {
+		return Rules[23]
 	}
 	// The promises show that no ballot above that of the reported value can choose one.
 	if !(!(a.Top != 0) || allOf(s.Constants.Quorums(s.Voters.At(s.Epoch.At(a.N))), func(q2 NodeSet) bool {
 		return !q2.all(nil, func(a3 Node) bool {
 			return !(s.Electors.At(s.Promised.At(a.N)).At(a3) && (s.ReportedBallot.At(a3).At(s.Promised.At(a.N)).At(a.I) <= a.Top))
 		})
-	})) && s.Ignored != Rules[23] {
-		return Rules[23]
+	})) && s.Ignored != Rules[24] {
+		return Rules[24]
 	}
 	return nil
 }
@@ -894,19 +1000,19 @@ func (a Propose) Apply(s *State) {
 
 // Explain implements [Action].
 func (a Propose) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[16] {
+	if rule == Rules[17] {
 		x.require(x.read("master", "", s.Master.At(a.N), x.read("n", "Node", a.N)), "be", operand{value: true})
 	}
-	if rule == Rules[17] {
+	if rule == Rules[18] {
 		x.require(x.read("i", "Inst", a.I), "be above", x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)))
 	}
-	if rule == Rules[18] {
+	if rule == Rules[19] {
 		x.require(x.read("accepted", "Ballot", s.Accepted.At(a.N).At(a.I), x.read("n", "Node", a.N), x.read("i", "Inst", a.I)), "be below", x.read("promised", "Ballot", s.Promised.At(a.N), x.read("n", "Node", a.N)))
 	}
-	if rule == Rules[19] {
+	if rule == Rules[20] {
 		x.require(x.read("i", "Inst", a.I), "be at most", x.combine(x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)), "+", x.read("Delta", "Inst", s.Constants.Delta()), s.Commit.At(a.N)+s.Constants.Delta()))
 	}
-	if rule == Rules[20] {
+	if rule == Rules[21] {
 		if !(s.Epoch.At(a.N) <= a.I) {
 			x.require(x.read("i", "Inst", a.I), "be at least", x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N)))
 		} else {
@@ -914,7 +1020,7 @@ func (a Propose) Explain(s *State, rule *Rule, x *Explanation) {
 			x.require(x.read("i", "Inst", a.I), "be below", x.read("epochEnd", "Inst", s.EpochEnd.At(s.Epoch.At(a.N)), x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N))))
 		}
 	}
-	if rule == Rules[21] {
+	if rule == Rules[22] {
 		if !(a.V != 0) {
 			x.require(x.read("v", "Value", a.V), "differ from", operand{sort: "", value: int64(0)})
 		} else {
@@ -935,7 +1041,7 @@ func (a Propose) Explain(s *State, rule *Rule, x *Explanation) {
 			})
 		}
 	}
-	if rule == Rules[22] {
+	if rule == Rules[23] {
 		_ = allOf(s.Constants.Quorums(s.Voters.At(s.Epoch.At(a.N))), func(q3 NodeSet) bool {
 			return !q3.all(nil, func(a5 Node) bool {
 				return !(s.Electors.At(s.Promised.At(a.N)).At(a5) && (s.ReportedBallot.At(a5).At(s.Promised.At(a.N)).At(a.I) <= 0))
@@ -958,7 +1064,7 @@ func (a Propose) Explain(s *State, rule *Rule, x *Explanation) {
 			x.require(x.read("top", "Ballot", a.Top), "differ from", operand{sort: "", value: int64(0)})
 		})
 	}
-	if rule == Rules[23] {
+	if rule == Rules[24] {
 		_ = allOf(s.Constants.Quorums(s.Voters.At(s.Epoch.At(a.N))), func(q4 NodeSet) bool {
 			return !q4.all(nil, func(a7 Node) bool {
 				return !(s.Electors.At(s.Promised.At(a.N)).At(a7) && (s.ReportedBallot.At(a7).At(s.Promised.At(a.N)).At(a.I) <= a.Top))
@@ -997,26 +1103,34 @@ type Accept struct {
 	V Value
 }
 
-// Name implements [Action].
-func (Accept) Name() string { return "Accept" }
+// Index implements [Action].
+func (Accept) Index() int { return 6 }
 
 // Check implements [Action].
 func (a Accept) Check(s *State) *Rule {
 	// The master of the ballot has proposed this value for the instance.
-	if !((a.V != 0) && (s.Proposal.At(a.B).At(a.I) == a.V)) && s.Ignored != Rules[24] {
-		return Rules[24]
-	}
-	// The ballot is the one that the node has promised.
-	if !(a.B == s.Promised.At(a.N)) && s.Ignored != Rules[25] {
+	if !((a.V != 0) && (s.Proposal.At(a.B).At(a.I) == a.V)) && s.Ignored != Rules[25] {
 		return Rules[25]
 	}
-	// The instance is above the node's commit index.
-	if !(a.I > s.Commit.At(a.N)) && s.Ignored != Rules[26] {
+	// The ballot is the one that the node has promised.
+	if !(a.B == s.Promised.At(a.N)) && s.Ignored != Rules[26] {
 		return Rules[26]
 	}
-	// The node has no entry of a higher ballot for the instance.
-	if !(s.Accepted.At(a.N).At(a.I) <= a.B) && s.Ignored != Rules[27] {
+	// The ballot's epoch names this disk as a voter.
+	if !(s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(a.B)), a.N) != 0) && s.Ignored != Rules[27] {
 		return Rules[27]
+	}
+	// The node has entered the epoch of the ballot.
+	if !(s.Epoch.At(a.N) >= s.BallotEpoch.At(a.B)) && s.Ignored != Rules[28] {
+		return Rules[28]
+	}
+	// The instance is above the node's commit index.
+	if !(a.I > s.Commit.At(a.N)) && s.Ignored != Rules[29] {
+		return Rules[29]
+	}
+	// The node has no entry of a higher ballot for the instance.
+	if !(s.Accepted.At(a.N).At(a.I) <= a.B) && s.Ignored != Rules[30] {
+		return Rules[30]
 	}
 	return nil
 }
@@ -1033,20 +1147,26 @@ func (a Accept) Apply(s *State) {
 
 // Explain implements [Action].
 func (a Accept) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[24] {
+	if rule == Rules[25] {
 		if !(a.V != 0) {
 			x.require(x.read("v", "Value", a.V), "differ from", operand{sort: "", value: int64(0)})
 		} else {
 			x.require(x.read("v", "Value", a.V), "be", x.read("proposal", "Value", s.Proposal.At(a.B).At(a.I), x.read("b", "Ballot", a.B), x.read("i", "Inst", a.I)))
 		}
 	}
-	if rule == Rules[25] {
+	if rule == Rules[26] {
 		x.require(x.read("b", "Ballot", a.B), "be", x.read("promised", "Ballot", s.Promised.At(a.N), x.read("n", "Node", a.N)))
 	}
-	if rule == Rules[26] {
+	if rule == Rules[27] {
+		x.require(x.read("MemberOf", "Member", s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(a.B)), a.N), x.read("voters", "Value", s.Voters.At(s.BallotEpoch.At(a.B)), x.read("ballotEpoch", "Inst", s.BallotEpoch.At(a.B), x.read("b", "Ballot", a.B))), x.read("n", "Node", a.N)), "differ from", operand{sort: "", value: int64(0)})
+	}
+	if rule == Rules[28] {
+		x.require(x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N)), "be at least", x.read("ballotEpoch", "Inst", s.BallotEpoch.At(a.B), x.read("b", "Ballot", a.B)))
+	}
+	if rule == Rules[29] {
 		x.require(x.read("i", "Inst", a.I), "be above", x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)))
 	}
-	if rule == Rules[27] {
+	if rule == Rules[30] {
 		x.require(x.read("b", "Ballot", a.B), "be at least", x.read("accepted", "Ballot", s.Accepted.At(a.N).At(a.I), x.read("n", "Node", a.N), x.read("i", "Inst", a.I)))
 	}
 }
@@ -1058,32 +1178,42 @@ type Commit struct {
 	Q NodeSet
 }
 
-// Name implements [Action].
-func (Commit) Name() string { return "Commit" }
+// Index implements [Action].
+func (Commit) Index() int { return 7 }
 
 // Check implements [Action].
 func (a Commit) Check(s *State) *Rule {
 	// The node is master.
-	if !s.Master.At(a.N) && s.Ignored != Rules[28] {
-		return Rules[28]
+	if !s.Master.At(a.N) && s.Ignored != Rules[31] {
+		return Rules[31]
 	}
 	// The instance directly follows the commit index.
-	if !(a.I == (s.Commit.At(a.N) + 1)) && s.Ignored != Rules[29] {
-		return Rules[29]
+	if !(a.I == (s.Commit.At(a.N) + 1)) && s.Ignored != Rules[32] {
+		return Rules[32]
 	}
 	// The nodes are a quorum of the master's epoch.
-	if !contains(s.Constants.Quorums(s.Voters.At(s.Epoch.At(a.N))), a.Q) && s.Ignored != Rules[30] {
-		return Rules[30]
+	if !contains(s.Constants.Quorums(s.Voters.At(s.Epoch.At(a.N))), a.Q) && s.Ignored != Rules[33] {
+		return Rules[33]
 	}
 	// Each of them has synced the master's proposal.
 	if !a.Q.all(nil, func(a1 Node) bool {
 		return s.Vote.At(a1).At(s.Promised.At(a.N)).At(a.I)
-	}) && s.Ignored != Rules[31] {
-		return Rules[31]
+	}) && s.Ignored != Rules[34] {
+		return Rules[34]
 	}
 	// A change of voters takes effect at least Delta instances later, and after all earlier changes.
-	if !(!((a.I > s.Decided) && (s.Constants.Boundary(a.I, s.Value.At(a.N).At(a.I)) != 0)) || ((s.Constants.Boundary(a.I, s.Value.At(a.N).At(a.I)) >= (a.I + s.Constants.Delta())) && (s.Constants.Boundary(a.I, s.Value.At(a.N).At(a.I)) > s.LastEpoch))) && s.Ignored != Rules[32] {
-		return Rules[32]
+	if !(!((a.I > s.Decided) && (s.Constants.Boundary(a.I, s.Value.At(a.N).At(a.I)) != 0)) || ((s.Constants.Boundary(a.I, s.Value.At(a.N).At(a.I)) >= (a.I + s.Constants.Delta())) && (s.Constants.Boundary(a.I, s.Value.At(a.N).At(a.I)) > s.LastEpoch))) && s.Ignored != Rules[35] {
+		return Rules[35]
+	}
+	// A change of voters admits a disk only under a member ID that has not been assigned yet.
+	if !(!((a.I > s.Decided) && (s.Constants.Boundary(a.I, s.Value.At(a.N).At(a.I)) != 0)) || a.nodes(s).all(nil, func(a2 Node) bool {
+		return ((s.Constants.MemberOf(s.Value.At(a.N).At(a.I), a2) == 0) || (s.Constants.MemberOf(s.Value.At(a.N).At(a.I), a2) == s.Constants.MemberOf(s.Voters.At(s.LastEpoch), a2))) || (s.Constants.MemberOf(s.Value.At(a.N).At(a.I), a2) > s.Constants.LastMember(s.Voters.At(s.LastEpoch)))
+	})) && s.Ignored != Rules[36] {
+		return Rules[36]
+	}
+	// It does not lower the highest assigned member ID.
+	if !(!((a.I > s.Decided) && (s.Constants.Boundary(a.I, s.Value.At(a.N).At(a.I)) != 0)) || (s.Constants.LastMember(s.Value.At(a.N).At(a.I)) >= s.Constants.LastMember(s.Voters.At(s.LastEpoch)))) && s.Ignored != Rules[37] {
+		return Rules[37]
 	}
 	return nil
 }
@@ -1124,25 +1254,25 @@ func (a Commit) Apply(s *State) {
 
 // Explain implements [Action].
 func (a Commit) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[28] {
+	if rule == Rules[31] {
 		x.require(x.read("master", "", s.Master.At(a.N), x.read("n", "Node", a.N)), "be", operand{value: true})
 	}
-	if rule == Rules[29] {
+	if rule == Rules[32] {
 		x.require(x.read("i", "Inst", a.I), "be", x.combine(x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)), "+", operand{sort: "", value: int64(1)}, s.Commit.At(a.N)+1))
 	}
-	if rule == Rules[30] {
+	if rule == Rules[33] {
 		x.require(x.read("q", "", a.Q), "be in", x.read("Quorums", "", s.Constants.Quorums(s.Voters.At(s.Epoch.At(a.N))), x.read("voters", "Value", s.Voters.At(s.Epoch.At(a.N)), x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N)))))
 	}
-	if rule == Rules[31] {
-		_ = a.Q.all(nil, func(a2 Node) bool {
-			return s.Vote.At(a2).At(s.Promised.At(a.N)).At(a.I) ||
+	if rule == Rules[34] {
+		_ = a.Q.all(nil, func(a3 Node) bool {
+			return s.Vote.At(a3).At(s.Promised.At(a.N)).At(a.I) ||
 				func() bool {
-					x.require(x.read("vote", "", s.Vote.At(a2).At(s.Promised.At(a.N)).At(a.I), x.read("a", "Node", a2), x.read("promised", "Ballot", s.Promised.At(a.N), x.read("n", "Node", a.N)), x.read("i", "Inst", a.I)), "be", operand{value: true})
+					x.require(x.read("vote", "", s.Vote.At(a3).At(s.Promised.At(a.N)).At(a.I), x.read("a", "Node", a3), x.read("promised", "Ballot", s.Promised.At(a.N), x.read("n", "Node", a.N)), x.read("i", "Inst", a.I)), "be", operand{value: true})
 					return false
 				}()
 		})
 	}
-	if rule == Rules[32] {
+	if rule == Rules[35] {
 		if !(s.Constants.Boundary(a.I, s.Value.At(a.N).At(a.I)) >= (a.I + s.Constants.Delta())) {
 			x.require(x.read("Boundary", "Inst", s.Constants.Boundary(a.I, s.Value.At(a.N).At(a.I)), x.read("i", "Inst", a.I), x.read("value", "Value", s.Value.At(a.N).At(a.I), x.read("n", "Node", a.N), x.read("i", "Inst", a.I))), "be at least", x.combine(x.read("i", "Inst", a.I), "+", x.read("Delta", "Inst", s.Constants.Delta()), a.I+s.Constants.Delta()))
 		} else {
@@ -1153,6 +1283,37 @@ func (a Commit) Explain(s *State, rule *Rule, x *Explanation) {
 			x.require(x.read("Boundary", "Inst", s.Constants.Boundary(a.I, s.Value.At(a.N).At(a.I)), x.read("i", "Inst", a.I), x.read("value", "Value", s.Value.At(a.N).At(a.I), x.read("n", "Node", a.N), x.read("i", "Inst", a.I))), "be", operand{sort: "", value: int64(0)})
 		})
 	}
+	if rule == Rules[36] {
+		_ = a.nodes(s).all(nil, func(a4 Node) bool {
+			return (((s.Constants.MemberOf(s.Value.At(a.N).At(a.I), a4) == 0) || (s.Constants.MemberOf(s.Value.At(a.N).At(a.I), a4) == s.Constants.MemberOf(s.Voters.At(s.LastEpoch), a4))) || (s.Constants.MemberOf(s.Value.At(a.N).At(a.I), a4) > s.Constants.LastMember(s.Voters.At(s.LastEpoch)))) ||
+				func() bool {
+					x.require(x.read("MemberOf", "Member", s.Constants.MemberOf(s.Value.At(a.N).At(a.I), a4), x.read("value", "Value", s.Value.At(a.N).At(a.I), x.read("n", "Node", a.N), x.read("i", "Inst", a.I)), x.read("a", "Node", a4)), "be", operand{sort: "", value: int64(0)})
+					x.require(x.read("MemberOf", "Member", s.Constants.MemberOf(s.Value.At(a.N).At(a.I), a4), x.read("value", "Value", s.Value.At(a.N).At(a.I), x.read("n", "Node", a.N), x.read("i", "Inst", a.I)), x.read("a", "Node", a4)), "be", x.read("MemberOf", "Member", s.Constants.MemberOf(s.Voters.At(s.LastEpoch), a4), x.read("voters", "Value", s.Voters.At(s.LastEpoch), x.read("lastEpoch", "Inst", s.LastEpoch)), x.read("a", "Node", a4)))
+					x.require(x.read("MemberOf", "Member", s.Constants.MemberOf(s.Value.At(a.N).At(a.I), a4), x.read("value", "Value", s.Value.At(a.N).At(a.I), x.read("n", "Node", a.N), x.read("i", "Inst", a.I)), x.read("a", "Node", a4)), "be above", x.read("LastMember", "Member", s.Constants.LastMember(s.Voters.At(s.LastEpoch)), x.read("voters", "Value", s.Voters.At(s.LastEpoch), x.read("lastEpoch", "Inst", s.LastEpoch))))
+					return false
+				}()
+		})
+		x.premise(func() {
+			x.require(x.read("i", "Inst", a.I), "be at most", x.read("decided", "Inst", s.Decided))
+			x.require(x.read("Boundary", "Inst", s.Constants.Boundary(a.I, s.Value.At(a.N).At(a.I)), x.read("i", "Inst", a.I), x.read("value", "Value", s.Value.At(a.N).At(a.I), x.read("n", "Node", a.N), x.read("i", "Inst", a.I))), "be", operand{sort: "", value: int64(0)})
+		})
+	}
+	if rule == Rules[37] {
+		x.require(x.read("LastMember", "Member", s.Constants.LastMember(s.Value.At(a.N).At(a.I)), x.read("value", "Value", s.Value.At(a.N).At(a.I), x.read("n", "Node", a.N), x.read("i", "Inst", a.I))), "be at least", x.read("LastMember", "Member", s.Constants.LastMember(s.Voters.At(s.LastEpoch)), x.read("voters", "Value", s.Voters.At(s.LastEpoch), x.read("lastEpoch", "Inst", s.LastEpoch))))
+		x.premise(func() {
+			x.require(x.read("i", "Inst", a.I), "be at most", x.read("decided", "Inst", s.Decided))
+			x.require(x.read("Boundary", "Inst", s.Constants.Boundary(a.I, s.Value.At(a.N).At(a.I)), x.read("i", "Inst", a.I), x.read("value", "Value", s.Value.At(a.N).At(a.I), x.read("n", "Node", a.N), x.read("i", "Inst", a.I))), "be", operand{sort: "", value: int64(0)})
+		})
+	}
+}
+
+func (a Commit) nodes(s *State) NodeSet {
+	nodes := s.nodes
+	nodes = nodes.With(a.N)
+	for element2 := range a.Q.All() {
+		nodes = nodes.With(element2)
+	}
+	return nodes
 }
 
 // LearnCommit: the node advances its commit index to k on the word of the master of ballot b.
@@ -1162,25 +1323,25 @@ type LearnCommit struct {
 	K Inst
 }
 
-// Name implements [Action].
-func (LearnCommit) Name() string { return "LearnCommit" }
+// Index implements [Action].
+func (LearnCommit) Index() int { return 8 }
 
 // Check implements [Action].
 func (a LearnCommit) Check(s *State) *Rule {
 	// The node is not master.
-	if s.Master.At(a.N) && s.Ignored != Rules[33] {
-		return Rules[33]
+	if s.Master.At(a.N) && s.Ignored != Rules[38] {
+		return Rules[38]
 	}
 	// The master of the ballot has committed the instance.
-	if !(a.K <= s.Announced.At(a.B)) && s.Ignored != Rules[34] {
-		return Rules[34]
+	if !(a.K <= s.Announced.At(a.B)) && s.Ignored != Rules[39] {
+		return Rules[39]
 	}
 	// Up to that instance, the node has intact entries of the same ballot.
 	if !allBetween(nil, s.Commit.At(a.N)+1, a.K, func(i1 Inst) bool {
 		return !((i1 > s.Commit.At(a.N)) && (i1 <= a.K)) ||
 			((s.Accepted.At(a.N).At(i1) == a.B) && (s.Value.At(a.N).At(i1) != 0))
-	}) && s.Ignored != Rules[35] {
-		return Rules[35]
+	}) && s.Ignored != Rules[40] {
+		return Rules[40]
 	}
 	return nil
 }
@@ -1196,13 +1357,13 @@ func (a LearnCommit) Apply(s *State) {
 
 // Explain implements [Action].
 func (a LearnCommit) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[33] {
+	if rule == Rules[38] {
 		x.require(x.read("master", "", s.Master.At(a.N), x.read("n", "Node", a.N)), "be", operand{value: false})
 	}
-	if rule == Rules[34] {
+	if rule == Rules[39] {
 		x.require(x.read("k", "Inst", a.K), "be at most", x.read("announced", "Inst", s.Announced.At(a.B), x.read("b", "Ballot", a.B)))
 	}
-	if rule == Rules[35] {
+	if rule == Rules[40] {
 		_ = allBetween(nil, s.Commit.At(a.N)+1, a.K, func(i2 Inst) bool {
 			return !((i2 > s.Commit.At(a.N)) && (i2 <= a.K)) ||
 				(((s.Accepted.At(a.N).At(i2) == a.B) && (s.Value.At(a.N).At(i2) != 0)) ||
@@ -1229,14 +1390,14 @@ type Send struct {
 	I Inst
 }
 
-// Name implements [Action].
-func (Send) Name() string { return "Send" }
+// Index implements [Action].
+func (Send) Index() int { return 9 }
 
 // Check implements [Action].
 func (a Send) Check(s *State) *Rule {
 	// The node has committed the instance.
-	if !((a.I > 0) && (a.I <= s.Commit.At(a.N))) && s.Ignored != Rules[36] {
-		return Rules[36]
+	if !((a.I > 0) && (a.I <= s.Commit.At(a.N))) && s.Ignored != Rules[41] {
+		return Rules[41]
 	}
 	return nil
 }
@@ -1258,7 +1419,7 @@ func (a Send) Apply(s *State) {
 
 // Explain implements [Action].
 func (a Send) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[36] {
+	if rule == Rules[41] {
 		if !(a.I > 0) {
 			x.require(x.read("i", "Inst", a.I), "be above", operand{sort: "", value: int64(0)})
 		} else {
@@ -1276,22 +1437,22 @@ type Take struct {
 	V Value
 }
 
-// Name implements [Action].
-func (Take) Name() string { return "Take" }
+// Index implements [Action].
+func (Take) Index() int { return 10 }
 
 // Check implements [Action].
 func (a Take) Check(s *State) *Rule {
 	// The node is not master.
-	if s.Master.At(a.N) && s.Ignored != Rules[37] {
-		return Rules[37]
+	if s.Master.At(a.N) && s.Ignored != Rules[42] {
+		return Rules[42]
 	}
 	// The instance directly follows the commit index.
-	if !(a.I == (s.Commit.At(a.N) + 1)) && s.Ignored != Rules[38] {
-		return Rules[38]
+	if !(a.I == (s.Commit.At(a.N) + 1)) && s.Ignored != Rules[43] {
+		return Rules[43]
 	}
 	// A node has sent the entry as committed.
-	if !((a.V != 0) && (s.SentEntry.At(a.B).At(a.I) == a.V)) && s.Ignored != Rules[39] {
-		return Rules[39]
+	if !((a.V != 0) && (s.SentEntry.At(a.B).At(a.I) == a.V)) && s.Ignored != Rules[44] {
+		return Rules[44]
 	}
 	return nil
 }
@@ -1314,13 +1475,13 @@ func (a Take) Apply(s *State) {
 
 // Explain implements [Action].
 func (a Take) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[37] {
+	if rule == Rules[42] {
 		x.require(x.read("master", "", s.Master.At(a.N), x.read("n", "Node", a.N)), "be", operand{value: false})
 	}
-	if rule == Rules[38] {
+	if rule == Rules[43] {
 		x.require(x.read("i", "Inst", a.I), "be", x.combine(x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)), "+", operand{sort: "", value: int64(1)}, s.Commit.At(a.N)+1))
 	}
-	if rule == Rules[39] {
+	if rule == Rules[44] {
 		if !(a.V != 0) {
 			x.require(x.read("v", "Value", a.V), "differ from", operand{sort: "", value: int64(0)})
 		} else {
@@ -1335,14 +1496,14 @@ type Collapse struct {
 	K Inst
 }
 
-// Name implements [Action].
-func (Collapse) Name() string { return "Collapse" }
+// Index implements [Action].
+func (Collapse) Index() int { return 11 }
 
 // Check implements [Action].
 func (a Collapse) Check(s *State) *Rule {
 	// The node has committed the instance.
-	if !(a.K <= s.Commit.At(a.N)) && s.Ignored != Rules[40] {
-		return Rules[40]
+	if !(a.K <= s.Commit.At(a.N)) && s.Ignored != Rules[45] {
+		return Rules[45]
 	}
 	return nil
 }
@@ -1369,7 +1530,7 @@ func (a Collapse) Apply(s *State) {
 
 // Explain implements [Action].
 func (a Collapse) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[40] {
+	if rule == Rules[45] {
 		x.require(x.read("k", "Inst", a.K), "be at most", x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)))
 	}
 }
@@ -1380,18 +1541,18 @@ type Install struct {
 	K Inst
 }
 
-// Name implements [Action].
-func (Install) Name() string { return "Install" }
+// Index implements [Action].
+func (Install) Index() int { return 12 }
 
 // Check implements [Action].
 func (a Install) Check(s *State) *Rule {
 	// The node is not master.
-	if s.Master.At(a.N) && s.Ignored != Rules[41] {
-		return Rules[41]
+	if s.Master.At(a.N) && s.Ignored != Rules[46] {
+		return Rules[46]
 	}
 	// All instances up to that of the snapshot have been sent as committed.
-	if !(a.K <= s.SentCommit) && s.Ignored != Rules[42] {
-		return Rules[42]
+	if !(a.K <= s.SentCommit) && s.Ignored != Rules[47] {
+		return Rules[47]
 	}
 	return nil
 }
@@ -1426,10 +1587,10 @@ func (a Install) Apply(s *State) {
 
 // Explain implements [Action].
 func (a Install) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[41] {
+	if rule == Rules[46] {
 		x.require(x.read("master", "", s.Master.At(a.N), x.read("n", "Node", a.N)), "be", operand{value: false})
 	}
-	if rule == Rules[42] {
+	if rule == Rules[47] {
 		x.require(x.read("k", "Inst", a.K), "be at most", x.read("sentCommit", "Inst", s.SentCommit))
 	}
 }
@@ -1440,22 +1601,22 @@ type Switch struct {
 	E Inst
 }
 
-// Name implements [Action].
-func (Switch) Name() string { return "Switch" }
+// Index implements [Action].
+func (Switch) Index() int { return 13 }
 
 // Check implements [Action].
 func (a Switch) Check(s *State) *Rule {
 	// A node leaves its ballot before it enters another epoch.
-	if !(!s.Candidate.At(a.N) && !s.Master.At(a.N)) && s.Ignored != Rules[43] {
-		return Rules[43]
+	if !(!s.Candidate.At(a.N) && !s.Master.At(a.N)) && s.Ignored != Rules[48] {
+		return Rules[48]
 	}
 	// The node has committed all instances before the epoch.
-	if !(((a.E == s.LastEpoch) || (s.EpochEnd.At(a.E) != 0)) && (a.E <= (s.Commit.At(a.N) + 1))) && s.Ignored != Rules[44] {
-		return Rules[44]
+	if !(((a.E == s.LastEpoch) || (s.EpochEnd.At(a.E) != 0)) && (a.E <= (s.Commit.At(a.N) + 1))) && s.Ignored != Rules[49] {
+		return Rules[49]
 	}
 	// The epoch is not earlier than the node's.
-	if !(a.E >= s.Epoch.At(a.N)) && s.Ignored != Rules[45] {
-		return Rules[45]
+	if !(a.E >= s.Epoch.At(a.N)) && s.Ignored != Rules[50] {
+		return Rules[50]
 	}
 	return nil
 }
@@ -1469,14 +1630,14 @@ func (a Switch) Apply(s *State) {
 
 // Explain implements [Action].
 func (a Switch) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[43] {
+	if rule == Rules[48] {
 		if s.Candidate.At(a.N) {
 			x.require(x.read("candidate", "", s.Candidate.At(a.N), x.read("n", "Node", a.N)), "be", operand{value: false})
 		} else {
 			x.require(x.read("master", "", s.Master.At(a.N), x.read("n", "Node", a.N)), "be", operand{value: false})
 		}
 	}
-	if rule == Rules[44] {
+	if rule == Rules[49] {
 		if !((a.E == s.LastEpoch) || (s.EpochEnd.At(a.E) != 0)) {
 			x.require(x.read("e", "Inst", a.E), "be", x.read("lastEpoch", "Inst", s.LastEpoch))
 			x.require(x.read("epochEnd", "Inst", s.EpochEnd.At(a.E), x.read("e", "Inst", a.E)), "differ from", operand{sort: "", value: int64(0)})
@@ -1484,7 +1645,7 @@ func (a Switch) Explain(s *State, rule *Rule, x *Explanation) {
 			x.require(x.read("e", "Inst", a.E), "be at most", x.combine(x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)), "+", operand{sort: "", value: int64(1)}, s.Commit.At(a.N)+1))
 		}
 	}
-	if rule == Rules[45] {
+	if rule == Rules[50] {
 		x.require(x.read("e", "Inst", a.E), "be at least", x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N)))
 	}
 }
@@ -1496,14 +1657,18 @@ type SyncEntry struct {
 	I Inst
 }
 
-// Name implements [Action].
-func (SyncEntry) Name() string { return "SyncEntry" }
+// Index implements [Action].
+func (SyncEntry) Index() int { return 14 }
 
 // Check implements [Action].
 func (a SyncEntry) Check(s *State) *Rule {
 	// The node has written the entry since its last restart.
-	if !s.UnsyncedVote.At(a.N).At(a.B).At(a.I) && s.Ignored != Rules[46] {
-		return Rules[46]
+	if !s.UnsyncedVote.At(a.N).At(a.B).At(a.I) && s.Ignored != Rules[51] {
+		return Rules[51]
+	}
+	// The epoch of the ballot is on disk.
+	if !(s.DiskEpoch.At(a.N) >= s.BallotEpoch.At(a.B)) && s.Ignored != Rules[52] {
+		return Rules[52]
 	}
 	return nil
 }
@@ -1520,8 +1685,11 @@ func (a SyncEntry) Apply(s *State) {
 
 // Explain implements [Action].
 func (a SyncEntry) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[46] {
+	if rule == Rules[51] {
 		x.require(x.read("unsyncedVote", "", s.UnsyncedVote.At(a.N).At(a.B).At(a.I), x.read("n", "Node", a.N), x.read("b", "Ballot", a.B), x.read("i", "Inst", a.I)), "be", operand{value: true})
+	}
+	if rule == Rules[52] {
+		x.require(x.read("diskEpoch", "Inst", s.DiskEpoch.At(a.N), x.read("n", "Node", a.N)), "be at least", x.read("ballotEpoch", "Inst", s.BallotEpoch.At(a.B), x.read("b", "Ballot", a.B)))
 	}
 }
 
@@ -1534,14 +1702,14 @@ type SyncHardState struct {
 	T Time
 }
 
-// Name implements [Action].
-func (SyncHardState) Name() string { return "SyncHardState" }
+// Index implements [Action].
+func (SyncHardState) Index() int { return 15 }
 
 // Check implements [Action].
 func (a SyncHardState) Check(s *State) *Rule {
 	// The node has reached that promise and that epoch.
-	if !((a.B <= s.Promised.At(a.N)) && (a.E <= s.Epoch.At(a.N))) && s.Ignored != Rules[47] {
-		return Rules[47]
+	if !((a.B <= s.Promised.At(a.N)) && (a.E <= s.Epoch.At(a.N))) && s.Ignored != Rules[53] {
+		return Rules[53]
 	}
 	return nil
 }
@@ -1561,7 +1729,7 @@ func (a SyncHardState) Apply(s *State) {
 
 // Explain implements [Action].
 func (a SyncHardState) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[47] {
+	if rule == Rules[53] {
 		if !(a.B <= s.Promised.At(a.N)) {
 			x.require(x.read("b", "Ballot", a.B), "be at most", x.read("promised", "Ballot", s.Promised.At(a.N), x.read("n", "Node", a.N)))
 		} else {
@@ -1586,48 +1754,48 @@ type Restart struct {
 	End     Time
 }
 
-// Name implements [Action].
-func (Restart) Name() string { return "Restart" }
+// Index implements [Action].
+func (Restart) Index() int { return 16 }
 
 // Check implements [Action].
 func (a Restart) Check(s *State) *Rule {
 	// The recovered promise is at least the synced one, and the node has made it.
-	if !((s.DiskPromise.At(a.N) <= a.B) && (a.B <= s.Promised.At(a.N))) && s.Ignored != Rules[48] {
-		return Rules[48]
+	if !((s.DiskPromise.At(a.N) <= a.B) && (a.B <= s.Promised.At(a.N))) && s.Ignored != Rules[54] {
+		return Rules[54]
 	}
 	// The recovered epoch is at least the synced one, and the node has been in it.
-	if !((s.DiskEpoch.At(a.N) <= a.E) && (a.E <= s.Epoch.At(a.N)) && ((a.E == s.LastEpoch) || (s.EpochEnd.At(a.E) != 0))) && s.Ignored != Rules[49] {
-		return Rules[49]
+	if !((s.DiskEpoch.At(a.N) <= a.E) && (a.E <= s.Epoch.At(a.N)) && ((a.E == s.LastEpoch) || (s.EpochEnd.At(a.E) != 0))) && s.Ignored != Rules[55] {
+		return Rules[55]
 	}
 	// The recovered lease period is not shorter than the node's grants require.
-	if !(a.T >= s.DiskPeriod.At(a.N)) && s.Ignored != Rules[50] {
-		return Rules[50]
+	if !(a.T >= s.DiskPeriod.At(a.N)) && s.Ignored != Rules[56] {
+		return Rules[56]
 	}
 	// The node has committed the recovered commit index.
-	if !(a.K <= s.Commit.At(a.N)) && s.Ignored != Rules[51] {
-		return Rules[51]
+	if !(a.K <= s.Commit.At(a.N)) && s.Ignored != Rules[57] {
+		return Rules[57]
 	}
 	// The recovered commit index is at least that of the node's checkpoint.
-	if !(a.K >= s.Snapshot.At(a.N)) && s.Ignored != Rules[52] {
-		return Rules[52]
+	if !(a.K >= s.Snapshot.At(a.N)) && s.Ignored != Rules[58] {
+		return Rules[58]
 	}
 	// Each synced entry is recovered, or is known to be lost.
 	if !a.allInst(s, a.K+1, noHigh, func(i1 Inst) bool {
 		return !(i1 > a.K) ||
 			(a.Ballots.At(i1) >= s.DiskBallot.At(a.N).At(i1))
-	}) && s.Ignored != Rules[53] {
-		return Rules[53]
+	}) && s.Ignored != Rules[59] {
+		return Rules[59]
 	}
 	// Each intact entry was proposed in its ballot.
 	if !a.allInst(s, a.K+1, noHigh, func(i2 Inst) bool {
 		return !((i2 > a.K) && (a.Values.At(i2) != 0)) ||
 			(s.Proposal.At(a.Ballots.At(i2)).At(i2) == a.Values.At(i2))
-	}) && s.Ignored != Rules[54] {
-		return Rules[54]
+	}) && s.Ignored != Rules[60] {
+		return Rules[60]
 	}
 	// The quarantine outlasts the recovered lease period.
-	if !((25 * (a.End - s.Clock.At(a.N))) >= (26 * a.T)) && s.Ignored != Rules[55] {
-		return Rules[55]
+	if !((25 * (a.End - s.Clock.At(a.N))) >= (26 * a.T)) && s.Ignored != Rules[61] {
+		return Rules[61]
 	}
 	return nil
 }
@@ -1680,14 +1848,14 @@ func (a Restart) Apply(s *State) {
 
 // Explain implements [Action].
 func (a Restart) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[48] {
+	if rule == Rules[54] {
 		if !(s.DiskPromise.At(a.N) <= a.B) {
 			x.require(x.read("b", "Ballot", a.B), "be at least", x.read("diskPromise", "Ballot", s.DiskPromise.At(a.N), x.read("n", "Node", a.N)))
 		} else {
 			x.require(x.read("b", "Ballot", a.B), "be at most", x.read("promised", "Ballot", s.Promised.At(a.N), x.read("n", "Node", a.N)))
 		}
 	}
-	if rule == Rules[49] {
+	if rule == Rules[55] {
 		if !((s.DiskEpoch.At(a.N) <= a.E) && (a.E <= s.Epoch.At(a.N))) {
 			if !(s.DiskEpoch.At(a.N) <= a.E) {
 				x.require(x.read("e", "Inst", a.E), "be at least", x.read("diskEpoch", "Inst", s.DiskEpoch.At(a.N), x.read("n", "Node", a.N)))
@@ -1699,16 +1867,16 @@ func (a Restart) Explain(s *State, rule *Rule, x *Explanation) {
 			x.require(x.read("epochEnd", "Inst", s.EpochEnd.At(a.E), x.read("e", "Inst", a.E)), "differ from", operand{sort: "", value: int64(0)})
 		}
 	}
-	if rule == Rules[50] {
+	if rule == Rules[56] {
 		x.require(x.read("t", "Time", a.T), "be at least", x.read("diskPeriod", "Time", s.DiskPeriod.At(a.N), x.read("n", "Node", a.N)))
 	}
-	if rule == Rules[51] {
+	if rule == Rules[57] {
 		x.require(x.read("k", "Inst", a.K), "be at most", x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)))
 	}
-	if rule == Rules[52] {
+	if rule == Rules[58] {
 		x.require(x.read("k", "Inst", a.K), "be at least", x.read("snapshot", "Inst", s.Snapshot.At(a.N), x.read("n", "Node", a.N)))
 	}
-	if rule == Rules[53] {
+	if rule == Rules[59] {
 		_ = a.allInst(s, a.K+1, noHigh, func(i5 Inst) bool {
 			return !(i5 > a.K) ||
 				((a.Ballots.At(i5) >= s.DiskBallot.At(a.N).At(i5)) ||
@@ -1721,7 +1889,7 @@ func (a Restart) Explain(s *State, rule *Rule, x *Explanation) {
 					}())
 		})
 	}
-	if rule == Rules[54] {
+	if rule == Rules[60] {
 		_ = a.allInst(s, a.K+1, noHigh, func(i6 Inst) bool {
 			return !((i6 > a.K) && (a.Values.At(i6) != 0)) ||
 				((s.Proposal.At(a.Ballots.At(i6)).At(i6) == a.Values.At(i6)) ||
@@ -1735,7 +1903,7 @@ func (a Restart) Explain(s *State, rule *Rule, x *Explanation) {
 					}())
 		})
 	}
-	if rule == Rules[55] {
+	if rule == Rules[61] {
 		x.require(x.combine(x.read("end", "Time", a.End), "-", x.read("clock", "Time", s.Clock.At(a.N), x.read("n", "Node", a.N)), a.End-s.Clock.At(a.N)), "be at least", x.combine(x.combine(operand{sort: "", value: int64(26)}, "*", x.read("t", "Time", a.T), 26*a.T), "/", operand{sort: "", value: int64(25)}, (26*a.T)/25))
 	}
 }
@@ -1760,20 +1928,88 @@ func (a Restart) allInst(s *State, low, high int64, holds func(int64) bool) bool
 	return allMentioned(s.mentionedInst, nil, low, high, holds)
 }
 
+// Wipe: a machine with an empty disk takes the identity n, and any state under that identity is
+// gone. The disk can copy the chosen values, but it has no vote until Commit admits it under a new
+// member ID. The code satisfies the rule by drawing each identity at random.
+type Wipe struct {
+	N Node
+}
+
+// Index implements [Action].
+func (Wipe) Index() int { return 17 }
+
+// Check implements [Action].
+func (a Wipe) Check(s *State) *Rule {
+	// No set of voters has named a disk with this identity.
+	if !a.allInst(s, noLow, noHigh, func(e1 Inst) bool {
+		return !((e1 == s.LastEpoch) || (s.EpochEnd.At(e1) != 0)) ||
+			!(s.Constants.MemberOf(s.Voters.At(e1), a.N) != 0)
+	}) && s.Ignored != Rules[62] {
+		return Rules[62]
+	}
+	return nil
+}
+
+// Apply implements [Action].
+func (a Wipe) Apply(s *State) {
+	s.MentionNode(a.N)
+	x1 := Map[int64]{}
+	x2 := Map[int64]{}
+	x3 := Map[int64]{}
+	s.Promised.Set(a.N, 0)
+	*s.Accepted.Edit(a.N) = x1
+	*s.Value.Edit(a.N) = x2
+	s.Commit.Set(a.N, 0)
+	s.Epoch.Set(a.N, 0)
+	s.DiskPromise.Set(a.N, 0)
+	s.DiskEpoch.Set(a.N, 0)
+	s.DiskPeriod.Set(a.N, 0)
+	*s.DiskBallot.Edit(a.N) = x3
+	s.DiskCommit.Set(a.N, 0)
+	s.Snapshot.Set(a.N, 0)
+	s.Grant.Set(a.N, 0)
+	s.GrantEnd.Set(a.N, 0)
+}
+
+// Explain implements [Action].
+func (a Wipe) Explain(s *State, rule *Rule, x *Explanation) {
+	if rule == Rules[62] {
+		_ = a.allInst(s, noLow, noHigh, func(e2 Inst) bool {
+			return !((e2 == s.LastEpoch) || (s.EpochEnd.At(e2) != 0)) ||
+				(!(s.Constants.MemberOf(s.Voters.At(e2), a.N) != 0) ||
+					func() bool {
+						x.require(x.read("MemberOf", "Member", s.Constants.MemberOf(s.Voters.At(e2), a.N), x.read("voters", "Value", s.Voters.At(e2), x.read("e", "Inst", e2)), x.read("n", "Node", a.N)), "be", operand{sort: "", value: int64(0)})
+						x.premise(func() {
+							if e2 == s.LastEpoch {
+								x.require(x.read("e", "Inst", e2), "differ from", x.read("lastEpoch", "Inst", s.LastEpoch))
+							} else {
+								x.require(x.read("epochEnd", "Inst", s.EpochEnd.At(e2), x.read("e", "Inst", e2)), "be", operand{sort: "", value: int64(0)})
+							}
+						})
+						return false
+					}())
+		})
+	}
+}
+
+func (a Wipe) allInst(s *State, low, high int64, holds func(int64) bool) bool {
+	return allMentioned(s.mentionedInst, nil, low, high, holds)
+}
+
 // RecordCommit: the node's log durably records the commit index k.
 type RecordCommit struct {
 	N Node
 	K Inst
 }
 
-// Name implements [Action].
-func (RecordCommit) Name() string { return "RecordCommit" }
+// Index implements [Action].
+func (RecordCommit) Index() int { return 18 }
 
 // Check implements [Action].
 func (a RecordCommit) Check(s *State) *Rule {
 	// The node has committed the instance.
-	if !(a.K <= s.Commit.At(a.N)) && s.Ignored != Rules[56] {
-		return Rules[56]
+	if !(a.K <= s.Commit.At(a.N)) && s.Ignored != Rules[63] {
+		return Rules[63]
 	}
 	return nil
 }
@@ -1794,7 +2030,7 @@ func (a RecordCommit) Apply(s *State) {
 
 // Explain implements [Action].
 func (a RecordCommit) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[56] {
+	if rule == Rules[63] {
 		x.require(x.read("k", "Inst", a.K), "be at most", x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)))
 	}
 }
@@ -1809,22 +2045,22 @@ type Salvage struct {
 	V Value
 }
 
-// Name implements [Action].
-func (Salvage) Name() string { return "Salvage" }
+// Index implements [Action].
+func (Salvage) Index() int { return 19 }
 
 // Check implements [Action].
 func (a Salvage) Check(s *State) *Rule {
 	// The instance is above the commit index, and the log has recorded it as committed.
-	if !((a.I > s.Commit.At(a.N)) && (a.I <= s.DiskCommit.At(a.N))) && s.Ignored != Rules[57] {
-		return Rules[57]
+	if !((a.I > s.Commit.At(a.N)) && (a.I <= s.DiskCommit.At(a.N))) && s.Ignored != Rules[64] {
+		return Rules[64]
 	}
 	// The log has not synced an entry of a higher ballot for the instance.
-	if !(a.B >= s.DiskBallot.At(a.N).At(a.I)) && s.Ignored != Rules[58] {
-		return Rules[58]
+	if !(a.B >= s.DiskBallot.At(a.N).At(a.I)) && s.Ignored != Rules[65] {
+		return Rules[65]
 	}
 	// The entry is intact, so it was proposed in its ballot.
-	if !((a.V != 0) && (s.Proposal.At(a.B).At(a.I) == a.V)) && s.Ignored != Rules[59] {
-		return Rules[59]
+	if !((a.V != 0) && (s.Proposal.At(a.B).At(a.I) == a.V)) && s.Ignored != Rules[66] {
+		return Rules[66]
 	}
 	return nil
 }
@@ -1839,17 +2075,17 @@ func (a Salvage) Apply(s *State) {
 
 // Explain implements [Action].
 func (a Salvage) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[57] {
+	if rule == Rules[64] {
 		if !(a.I > s.Commit.At(a.N)) {
 			x.require(x.read("i", "Inst", a.I), "be above", x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)))
 		} else {
 			x.require(x.read("i", "Inst", a.I), "be at most", x.read("diskCommit", "Inst", s.DiskCommit.At(a.N), x.read("n", "Node", a.N)))
 		}
 	}
-	if rule == Rules[58] {
+	if rule == Rules[65] {
 		x.require(x.read("b", "Ballot", a.B), "be at least", x.read("diskBallot", "Ballot", s.DiskBallot.At(a.N).At(a.I), x.read("n", "Node", a.N), x.read("i", "Inst", a.I)))
 	}
-	if rule == Rules[59] {
+	if rule == Rules[66] {
 		if !(a.V != 0) {
 			x.require(x.read("v", "Value", a.V), "differ from", operand{sort: "", value: int64(0)})
 		} else {
@@ -1865,18 +2101,18 @@ type SendLoss struct {
 	B Ballot
 }
 
-// Name implements [Action].
-func (SendLoss) Name() string { return "SendLoss" }
+// Index implements [Action].
+func (SendLoss) Index() int { return 20 }
 
 // Check implements [Action].
 func (a SendLoss) Check(s *State) *Rule {
 	// The instance is above the commit index, and the log has recorded it as committed.
-	if !((a.I > s.Commit.At(a.N)) && (a.I <= s.DiskCommit.At(a.N))) && s.Ignored != Rules[60] {
-		return Rules[60]
+	if !((a.I > s.Commit.At(a.N)) && (a.I <= s.DiskCommit.At(a.N))) && s.Ignored != Rules[67] {
+		return Rules[67]
 	}
 	// The bound is at least the ballot of the entry that the log had synced.
-	if !(a.B >= s.DiskBallot.At(a.N).At(a.I)) && s.Ignored != Rules[61] {
-		return Rules[61]
+	if !(a.B >= s.DiskBallot.At(a.N).At(a.I)) && s.Ignored != Rules[68] {
+		return Rules[68]
 	}
 	return nil
 }
@@ -1891,14 +2127,14 @@ func (a SendLoss) Apply(s *State) {
 
 // Explain implements [Action].
 func (a SendLoss) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[60] {
+	if rule == Rules[67] {
 		if !(a.I > s.Commit.At(a.N)) {
 			x.require(x.read("i", "Inst", a.I), "be above", x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)))
 		} else {
 			x.require(x.read("i", "Inst", a.I), "be at most", x.read("diskCommit", "Inst", s.DiskCommit.At(a.N), x.read("n", "Node", a.N)))
 		}
 	}
-	if rule == Rules[61] {
+	if rule == Rules[68] {
 		x.require(x.read("b", "Ballot", a.B), "be at least", x.read("diskBallot", "Ballot", s.DiskBallot.At(a.N).At(a.I), x.read("n", "Node", a.N), x.read("i", "Inst", a.I)))
 	}
 }
@@ -1911,24 +2147,24 @@ type HearLoss struct {
 	B Ballot
 }
 
-// Name implements [Action].
-func (HearLoss) Name() string { return "HearLoss" }
+// Index implements [Action].
+func (HearLoss) Index() int { return 21 }
 
 // Check implements [Action].
 func (a HearLoss) Check(s *State) *Rule {
 	// A peer has reported the loss.
-	if !s.Loss.At(a.I).At(a.B) && s.Ignored != Rules[62] {
-		return Rules[62]
+	if !s.Loss.At(a.I).At(a.B) && s.Ignored != Rules[69] {
+		return Rules[69]
 	}
 	// The node has an intact entry for the instance above its commit index.
-	if !((a.I > s.Commit.At(a.N)) && (s.Value.At(a.N).At(a.I) != 0)) && s.Ignored != Rules[63] {
-		return Rules[63]
+	if !((a.I > s.Commit.At(a.N)) && (s.Value.At(a.N).At(a.I) != 0)) && s.Ignored != Rules[70] {
+		return Rules[70]
 	}
 	// The entry has at least the reported ballot, or the node is in every quorum of the instance.
 	if !((s.Accepted.At(a.N).At(a.I) >= a.B) || ((s.Epoch.At(a.N) <= a.I) && ((s.EpochEnd.At(s.Epoch.At(a.N)) == 0) || (a.I < s.EpochEnd.At(s.Epoch.At(a.N)))) && allOf(s.Constants.Quorums(s.Voters.At(s.Epoch.At(a.N))), func(q1 NodeSet) bool {
 		return q1.Has(a.N)
-	}))) && s.Ignored != Rules[64] {
-		return Rules[64]
+	}))) && s.Ignored != Rules[71] {
+		return Rules[71]
 	}
 	return nil
 }
@@ -1945,17 +2181,17 @@ func (a HearLoss) Apply(s *State) {
 
 // Explain implements [Action].
 func (a HearLoss) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[62] {
+	if rule == Rules[69] {
 		x.require(x.read("loss", "", s.Loss.At(a.I).At(a.B), x.read("i", "Inst", a.I), x.read("b", "Ballot", a.B)), "be", operand{value: true})
 	}
-	if rule == Rules[63] {
+	if rule == Rules[70] {
 		if !(a.I > s.Commit.At(a.N)) {
 			x.require(x.read("i", "Inst", a.I), "be above", x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)))
 		} else {
 			x.require(x.read("value", "Value", s.Value.At(a.N).At(a.I), x.read("n", "Node", a.N), x.read("i", "Inst", a.I)), "differ from", operand{sort: "", value: int64(0)})
 		}
 	}
-	if rule == Rules[64] {
+	if rule == Rules[71] {
 		x.require(x.read("b", "Ballot", a.B), "be at most", x.read("accepted", "Ballot", s.Accepted.At(a.N).At(a.I), x.read("n", "Node", a.N), x.read("i", "Inst", a.I)))
 		if !((s.Epoch.At(a.N) <= a.I) && ((s.EpochEnd.At(s.Epoch.At(a.N)) == 0) || (a.I < s.EpochEnd.At(s.Epoch.At(a.N))))) {
 			if !(s.Epoch.At(a.N) <= a.I) {
@@ -1984,22 +2220,22 @@ type Mend struct {
 	I Inst
 }
 
-// Name implements [Action].
-func (Mend) Name() string { return "Mend" }
+// Index implements [Action].
+func (Mend) Index() int { return 22 }
 
 // Check implements [Action].
 func (a Mend) Check(s *State) *Rule {
 	// The node has committed the instance.
-	if !(a.I <= s.Commit.At(a.N)) && s.Ignored != Rules[65] {
-		return Rules[65]
+	if !(a.I <= s.Commit.At(a.N)) && s.Ignored != Rules[72] {
+		return Rules[72]
 	}
 	// The ballot is at least that of the committed entry.
-	if !(a.B >= s.Accepted.At(a.N).At(a.I)) && s.Ignored != Rules[66] {
-		return Rules[66]
+	if !(a.B >= s.Accepted.At(a.N).At(a.I)) && s.Ignored != Rules[73] {
+		return Rules[73]
 	}
 	// The ballot is that of an actual entry for the instance, and not only an upper bound.
-	if !(s.Proposal.At(a.B).At(a.I) != 0) && s.Ignored != Rules[67] {
-		return Rules[67]
+	if !(s.Proposal.At(a.B).At(a.I) != 0) && s.Ignored != Rules[74] {
+		return Rules[74]
 	}
 	return nil
 }
@@ -2014,15 +2250,128 @@ func (a Mend) Apply(s *State) {
 
 // Explain implements [Action].
 func (a Mend) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[65] {
+	if rule == Rules[72] {
 		x.require(x.read("i", "Inst", a.I), "be at most", x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)))
 	}
-	if rule == Rules[66] {
+	if rule == Rules[73] {
 		x.require(x.read("b", "Ballot", a.B), "be at least", x.read("accepted", "Ballot", s.Accepted.At(a.N).At(a.I), x.read("n", "Node", a.N), x.read("i", "Inst", a.I)))
 	}
-	if rule == Rules[67] {
+	if rule == Rules[74] {
 		x.require(x.read("proposal", "Value", s.Proposal.At(a.B).At(a.I), x.read("b", "Ballot", a.B), x.read("i", "Inst", a.I)), "differ from", operand{sort: "", value: int64(0)})
 	}
+}
+
+// Heal: the node has lost a batch of unknown contents, so Restart has marked its entries after
+// instance k as lost, with its promise at that time as the bound. It now treats them as empty,
+// because it has committed the barrier of the higher ballot b (onBarrier in core/damage.go).
+type Heal struct {
+	N Node
+	B Ballot
+	K Inst
+}
+
+// Index implements [Action].
+func (Heal) Index() int { return 23 }
+
+// Check implements [Action].
+func (a Heal) Check(s *State) *Rule {
+	// The ballot has had a master.
+	if !s.Elected.At(a.B) && s.Ignored != Rules[75] {
+		return Rules[75]
+	}
+	// The instances are above the ballot's barrier.
+	if !(a.K >= s.Barrier.At(a.B)) && s.Ignored != Rules[76] {
+		return Rules[76]
+	}
+	// None of them precedes the ballot's epoch.
+	if !((a.K + 1) >= s.BallotEpoch.At(a.B)) && s.Ignored != Rules[77] {
+		return Rules[77]
+	}
+	// The log has not recorded any of them as committed.
+	if !(a.K >= s.DiskCommit.At(a.N)) && s.Ignored != Rules[78] {
+		return Rules[78]
+	}
+	// The ballot is higher than the bounds of the lost entries.
+	if !a.allInst(s, noLow, noHigh, func(i1 Inst) bool {
+		return !((i1 > a.K) && (s.Value.At(a.N).At(i1) == 0)) ||
+			(s.Accepted.At(a.N).At(i1) < a.B)
+	}) && s.Ignored != Rules[79] {
+		return Rules[79]
+	}
+	// The ballot does not belong to an earlier epoch than the node.
+	if !(s.BallotEpoch.At(a.B) >= s.Epoch.At(a.N)) && s.Ignored != Rules[80] {
+		return Rules[80]
+	}
+	return nil
+}
+
+// Apply implements [Action].
+func (a Heal) Apply(s *State) {
+	s.MentionBallot(a.B)
+	s.MentionInst(a.K)
+	s.MentionNode(a.N)
+	x1 := tabulate(func(from1 int64) int64 {
+		return s.Accepted.At(a.N).next(from1)
+	}, func(i2 Inst) Ballot {
+		return choose[Ballot]((i2 > a.K) && (s.Value.At(a.N).At(i2) == 0), 0, s.Accepted.At(a.N).At(i2))
+	})
+	x2 := tabulate(func(from2 int64) int64 {
+		return s.DiskBallot.At(a.N).next(from2)
+	}, func(i3 Inst) Ballot {
+		return choose[Ballot]((i3 > a.K) && (s.Value.At(a.N).At(i3) == 0), 0, s.DiskBallot.At(a.N).At(i3))
+	})
+	x3 := tabulate(func(from3 int64) int64 {
+		return min(s.Forgotten.next(from3), s.Vote.At(a.N).next(from3), s.UnsyncedVote.At(a.N).next(from3))
+	}, func(c1 Ballot) Map[bool] {
+		return tabulate(func(from4 int64) int64 {
+			return min(s.Forgotten.At(c1).next(from4), s.Vote.At(a.N).At(c1).next(from4), s.UnsyncedVote.At(a.N).At(c1).next(from4))
+		}, func(i4 Inst) bool {
+			return s.Forgotten.At(c1).At(i4) || (((i4 > a.K) && (s.Value.At(a.N).At(i4) == 0)) && (i4 > s.Snapshot.At(a.N)) && (s.Vote.At(a.N).At(c1).At(i4) || s.UnsyncedVote.At(a.N).At(c1).At(i4)))
+		})
+	})
+	*s.Accepted.Edit(a.N) = x1
+	*s.DiskBallot.Edit(a.N) = x2
+	s.Forgotten = x3
+}
+
+// Explain implements [Action].
+func (a Heal) Explain(s *State, rule *Rule, x *Explanation) {
+	if rule == Rules[75] {
+		x.require(x.read("elected", "", s.Elected.At(a.B), x.read("b", "Ballot", a.B)), "be", operand{value: true})
+	}
+	if rule == Rules[76] {
+		x.require(x.read("k", "Inst", a.K), "be at least", x.read("barrier", "Inst", s.Barrier.At(a.B), x.read("b", "Ballot", a.B)))
+	}
+	if rule == Rules[77] {
+		x.require(x.combine(x.read("k", "Inst", a.K), "+", operand{sort: "", value: int64(1)}, a.K+1), "be at least", x.read("ballotEpoch", "Inst", s.BallotEpoch.At(a.B), x.read("b", "Ballot", a.B)))
+	}
+	if rule == Rules[78] {
+		x.require(x.read("k", "Inst", a.K), "be at least", x.read("diskCommit", "Inst", s.DiskCommit.At(a.N), x.read("n", "Node", a.N)))
+	}
+	if rule == Rules[79] {
+		_ = a.allInst(s, a.K+1, noHigh, func(i5 Inst) bool {
+			return !((i5 > a.K) && (s.Value.At(a.N).At(i5) == 0)) ||
+				((s.Accepted.At(a.N).At(i5) < a.B) ||
+					func() bool {
+						x.require(x.read("accepted", "Ballot", s.Accepted.At(a.N).At(i5), x.read("n", "Node", a.N), x.read("i", "Inst", i5)), "be below", x.read("b", "Ballot", a.B))
+						x.premise(func() {
+							x.require(x.read("i", "Inst", i5), "be at most", x.read("k", "Inst", a.K))
+							x.require(x.read("value", "Value", s.Value.At(a.N).At(i5), x.read("n", "Node", a.N), x.read("i", "Inst", i5)), "differ from", operand{sort: "", value: int64(0)})
+						})
+						return false
+					}())
+		})
+	}
+	if rule == Rules[80] {
+		x.require(x.read("ballotEpoch", "Inst", s.BallotEpoch.At(a.B), x.read("b", "Ballot", a.B)), "be at least", x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N)))
+	}
+}
+
+func (a Heal) allInst(s *State, low, high int64, holds func(int64) bool) bool {
+	if !holdsAround(a.K, low, high, holds) {
+		return false
+	}
+	return allMentioned(s.mentionedInst, nil, low, high, holds)
 }
 
 // Tick: time passes, and the clocks now have the given readings. Its guards are the bound on the
@@ -2031,16 +2380,16 @@ type Tick struct {
 	Now Map[Time] // [Node -> Time]
 }
 
-// Name implements [Action].
-func (Tick) Name() string { return "Tick" }
+// Index implements [Action].
+func (Tick) Index() int { return 24 }
 
 // Check implements [Action].
 func (a Tick) Check(s *State) *Rule {
 	// No clock runs backwards.
 	if !a.nodes(s).all(nil, func(a1 Node) bool {
 		return a.Now.At(a1) >= s.Clock.At(a1)
-	}) && s.Ignored != Rules[68] {
-		return Rules[68]
+	}) && s.Ignored != Rules[81] {
+		return Rules[81]
 	}
 	// No clock advances more than 4 % further than any other.
 	if !a.nodes(s).all(nil, func(a2 Node) bool {
@@ -2048,8 +2397,8 @@ func (a Tick) Check(s *State) *Rule {
 			a.nodes(s).all(nil, func(m1 Node) bool {
 				return (25 * (a.Now.At(a2) - s.Clock.At(a2))) <= (26 * (a.Now.At(m1) - s.Clock.At(m1)))
 			})
-	}) && s.Ignored != Rules[69] {
-		return Rules[69]
+	}) && s.Ignored != Rules[82] {
+		return Rules[82]
 	}
 	return nil
 }
@@ -2069,7 +2418,7 @@ func (a Tick) Apply(s *State) {
 
 // Explain implements [Action].
 func (a Tick) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[68] {
+	if rule == Rules[81] {
 		_ = a.nodes(s).all(nil, func(a4 Node) bool {
 			return (a.Now.At(a4) >= s.Clock.At(a4)) ||
 				func() bool {
@@ -2078,7 +2427,7 @@ func (a Tick) Explain(s *State, rule *Rule, x *Explanation) {
 				}()
 		})
 	}
-	if rule == Rules[69] {
+	if rule == Rules[82] {
 		_ = a.nodes(s).all(nil, func(a5 Node) bool {
 			return !(a.Now.At(a5) > s.Clock.At(a5)) ||
 				a.nodes(s).all(nil, func(m2 Node) bool {
@@ -2108,8 +2457,8 @@ type Jump struct {
 	Now Map[Time] // [Node -> Time]
 }
 
-// Name implements [Action].
-func (Jump) Name() string { return "Jump" }
+// Index implements [Action].
+func (Jump) Index() int { return 25 }
 
 // Check implements [Action].
 func (a Jump) Check(s *State) *Rule {
@@ -2140,18 +2489,18 @@ type LeaseRequest struct {
 	T Time
 }
 
-// Name implements [Action].
-func (LeaseRequest) Name() string { return "LeaseRequest" }
+// Index implements [Action].
+func (LeaseRequest) Index() int { return 26 }
 
 // Check implements [Action].
 func (a LeaseRequest) Check(s *State) *Rule {
 	// The node is master.
-	if !s.Master.At(a.N) && s.Ignored != Rules[70] {
-		return Rules[70]
+	if !s.Master.At(a.N) && s.Ignored != Rules[83] {
+		return Rules[83]
 	}
 	// The lease ends at most one period after the request is sent.
-	if !(a.T <= (s.Clock.At(a.N) + s.Constants.Period(s.Promised.At(a.N)))) && s.Ignored != Rules[71] {
-		return Rules[71]
+	if !(a.T <= (s.Clock.At(a.N) + s.Constants.Period(s.Promised.At(a.N)))) && s.Ignored != Rules[84] {
+		return Rules[84]
 	}
 	return nil
 }
@@ -2166,10 +2515,10 @@ func (a LeaseRequest) Apply(s *State) {
 
 // Explain implements [Action].
 func (a LeaseRequest) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[70] {
+	if rule == Rules[83] {
 		x.require(x.read("master", "", s.Master.At(a.N), x.read("n", "Node", a.N)), "be", operand{value: true})
 	}
-	if rule == Rules[71] {
+	if rule == Rules[84] {
 		x.require(x.read("t", "Time", a.T), "be at most", x.combine(x.read("clock", "Time", s.Clock.At(a.N), x.read("n", "Node", a.N)), "+", x.read("Period", "Time", s.Constants.Period(s.Promised.At(a.N)), x.read("promised", "Ballot", s.Promised.At(a.N), x.read("n", "Node", a.N))), s.Clock.At(a.N)+s.Constants.Period(s.Promised.At(a.N))))
 	}
 }
@@ -2183,26 +2532,30 @@ type LeaseGrant struct {
 	End Time
 }
 
-// Name implements [Action].
-func (LeaseGrant) Name() string { return "LeaseGrant" }
+// Index implements [Action].
+func (LeaseGrant) Index() int { return 27 }
 
 // Check implements [Action].
 func (a LeaseGrant) Check(s *State) *Rule {
 	// The master of the ballot has sent the request.
-	if !(a.T <= s.Requested.At(a.B)) && s.Ignored != Rules[72] {
-		return Rules[72]
+	if !(a.T <= s.Requested.At(a.B)) && s.Ignored != Rules[85] {
+		return Rules[85]
 	}
 	// The ballot is the one that the node has promised.
-	if !(a.B == s.Promised.At(a.N)) && s.Ignored != Rules[73] {
-		return Rules[73]
+	if !(a.B == s.Promised.At(a.N)) && s.Ignored != Rules[86] {
+		return Rules[86]
+	}
+	// The ballot's epoch names this disk as a voter.
+	if !(s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(a.B)), a.N) != 0) && s.Ignored != Rules[87] {
+		return Rules[87]
 	}
 	// The node has entered the epoch of the ballot.
-	if !(s.Epoch.At(a.N) >= s.BallotEpoch.At(a.B)) && s.Ignored != Rules[74] {
-		return Rules[74]
+	if !(s.Epoch.At(a.N) >= s.BallotEpoch.At(a.B)) && s.Ignored != Rules[88] {
+		return Rules[88]
 	}
 	// The grant outlasts the master's period in spite of clock drift.
-	if !((25 * (a.End - s.Clock.At(a.N))) >= (26 * s.Constants.Period(a.B))) && s.Ignored != Rules[75] {
-		return Rules[75]
+	if !((25 * (a.End - s.Clock.At(a.N))) >= (26 * s.Constants.Period(a.B))) && s.Ignored != Rules[89] {
+		return Rules[89]
 	}
 	return nil
 }
@@ -2221,16 +2574,19 @@ func (a LeaseGrant) Apply(s *State) {
 
 // Explain implements [Action].
 func (a LeaseGrant) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[72] {
+	if rule == Rules[85] {
 		x.require(x.read("t", "Time", a.T), "be at most", x.read("requested", "Time", s.Requested.At(a.B), x.read("b", "Ballot", a.B)))
 	}
-	if rule == Rules[73] {
+	if rule == Rules[86] {
 		x.require(x.read("b", "Ballot", a.B), "be", x.read("promised", "Ballot", s.Promised.At(a.N), x.read("n", "Node", a.N)))
 	}
-	if rule == Rules[74] {
+	if rule == Rules[87] {
+		x.require(x.read("MemberOf", "Member", s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(a.B)), a.N), x.read("voters", "Value", s.Voters.At(s.BallotEpoch.At(a.B)), x.read("ballotEpoch", "Inst", s.BallotEpoch.At(a.B), x.read("b", "Ballot", a.B))), x.read("n", "Node", a.N)), "differ from", operand{sort: "", value: int64(0)})
+	}
+	if rule == Rules[88] {
 		x.require(x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N)), "be at least", x.read("ballotEpoch", "Inst", s.BallotEpoch.At(a.B), x.read("b", "Ballot", a.B)))
 	}
-	if rule == Rules[75] {
+	if rule == Rules[89] {
 		x.require(x.combine(x.read("end", "Time", a.End), "-", x.read("clock", "Time", s.Clock.At(a.N), x.read("n", "Node", a.N)), a.End-s.Clock.At(a.N)), "be at least", x.combine(x.combine(operand{sort: "", value: int64(26)}, "*", x.read("Period", "Time", s.Constants.Period(a.B), x.read("b", "Ballot", a.B)), 26*s.Constants.Period(a.B)), "/", operand{sort: "", value: int64(25)}, (26*s.Constants.Period(a.B))/25))
 	}
 }
@@ -2242,26 +2598,26 @@ type SendGrant struct {
 	T Time
 }
 
-// Name implements [Action].
-func (SendGrant) Name() string { return "SendGrant" }
+// Index implements [Action].
+func (SendGrant) Index() int { return 28 }
 
 // Check implements [Action].
 func (a SendGrant) Check(s *State) *Rule {
 	// The node has granted the request since its last restart.
-	if !(a.T <= s.UnsentGrant.At(a.N).At(a.B)) && s.Ignored != Rules[76] {
-		return Rules[76]
+	if !(a.T <= s.UnsentGrant.At(a.N).At(a.B)) && s.Ignored != Rules[90] {
+		return Rules[90]
 	}
 	// The promise of the ballot is on disk.
-	if !(s.DiskPromise.At(a.N) >= a.B) && s.Ignored != Rules[77] {
-		return Rules[77]
+	if !(s.DiskPromise.At(a.N) >= a.B) && s.Ignored != Rules[91] {
+		return Rules[91]
 	}
 	// The epoch of the ballot is on disk.
-	if !(s.DiskEpoch.At(a.N) >= s.BallotEpoch.At(a.B)) && s.Ignored != Rules[78] {
-		return Rules[78]
+	if !(s.DiskEpoch.At(a.N) >= s.BallotEpoch.At(a.B)) && s.Ignored != Rules[92] {
+		return Rules[92]
 	}
 	// The lease period is on disk, unless a later grant has replaced this one.
-	if !(!(s.Grant.At(a.N) == a.B) || (s.DiskPeriod.At(a.N) >= s.Constants.Period(a.B))) && s.Ignored != Rules[79] {
-		return Rules[79]
+	if !(!(s.Grant.At(a.N) == a.B) || (s.DiskPeriod.At(a.N) >= s.Constants.Period(a.B))) && s.Ignored != Rules[93] {
+		return Rules[93]
 	}
 	return nil
 }
@@ -2276,16 +2632,16 @@ func (a SendGrant) Apply(s *State) {
 
 // Explain implements [Action].
 func (a SendGrant) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[76] {
+	if rule == Rules[90] {
 		x.require(x.read("t", "Time", a.T), "be at most", x.read("unsentGrant", "Time", s.UnsentGrant.At(a.N).At(a.B), x.read("n", "Node", a.N), x.read("b", "Ballot", a.B)))
 	}
-	if rule == Rules[77] {
+	if rule == Rules[91] {
 		x.require(x.read("b", "Ballot", a.B), "be at most", x.read("diskPromise", "Ballot", s.DiskPromise.At(a.N), x.read("n", "Node", a.N)))
 	}
-	if rule == Rules[78] {
+	if rule == Rules[92] {
 		x.require(x.read("diskEpoch", "Inst", s.DiskEpoch.At(a.N), x.read("n", "Node", a.N)), "be at least", x.read("ballotEpoch", "Inst", s.BallotEpoch.At(a.B), x.read("b", "Ballot", a.B)))
 	}
-	if rule == Rules[79] {
+	if rule == Rules[93] {
 		x.require(x.read("diskPeriod", "Time", s.DiskPeriod.At(a.N), x.read("n", "Node", a.N)), "be at least", x.read("Period", "Time", s.Constants.Period(a.B), x.read("b", "Ballot", a.B)))
 		x.premise(func() {
 			x.require(x.read("grant", "Ballot", s.Grant.At(a.N), x.read("n", "Node", a.N)), "differ from", x.read("b", "Ballot", a.B))
@@ -2300,20 +2656,20 @@ type LeaseHold struct {
 	Q NodeSet
 }
 
-// Name implements [Action].
-func (LeaseHold) Name() string { return "LeaseHold" }
+// Index implements [Action].
+func (LeaseHold) Index() int { return 29 }
 
 // Check implements [Action].
 func (a LeaseHold) Check(s *State) *Rule {
 	// The nodes are a quorum of the master's epoch.
-	if !contains(s.Constants.Quorums(s.Voters.At(s.Epoch.At(a.N))), a.Q) && s.Ignored != Rules[80] {
-		return Rules[80]
+	if !contains(s.Constants.Quorums(s.Voters.At(s.Epoch.At(a.N))), a.Q) && s.Ignored != Rules[94] {
+		return Rules[94]
 	}
 	// Each of them has sent a grant for a lease that lasts this long.
 	if !a.Q.all(nil, func(a1 Node) bool {
 		return s.SentGrant.At(a1).At(s.Promised.At(a.N)) >= a.T
-	}) && s.Ignored != Rules[81] {
-		return Rules[81]
+	}) && s.Ignored != Rules[95] {
+		return Rules[95]
 	}
 	return nil
 }
@@ -2330,10 +2686,10 @@ func (a LeaseHold) Apply(s *State) {
 
 // Explain implements [Action].
 func (a LeaseHold) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[80] {
+	if rule == Rules[94] {
 		x.require(x.read("q", "", a.Q), "be in", x.read("Quorums", "", s.Constants.Quorums(s.Voters.At(s.Epoch.At(a.N))), x.read("voters", "Value", s.Voters.At(s.Epoch.At(a.N)), x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N)))))
 	}
-	if rule == Rules[81] {
+	if rule == Rules[95] {
 		_ = a.Q.all(nil, func(a2 Node) bool {
 			return (s.SentGrant.At(a2).At(s.Promised.At(a.N)) >= a.T) ||
 				func() bool {
@@ -2350,18 +2706,18 @@ type HandOver struct {
 	B Ballot
 }
 
-// Name implements [Action].
-func (HandOver) Name() string { return "HandOver" }
+// Index implements [Action].
+func (HandOver) Index() int { return 30 }
 
 // Check implements [Action].
 func (a HandOver) Check(s *State) *Rule {
 	// The node has been the master of the ballot.
-	if !((s.Constants.Owner(a.B) == a.N) && s.Elected.At(a.B)) && s.Ignored != Rules[82] {
-		return Rules[82]
+	if !((s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(a.B)), a.N) != 0) && (s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(a.B)), a.N) == s.Constants.Owner(a.B)) && s.Elected.At(a.B)) && s.Ignored != Rules[96] {
+		return Rules[96]
 	}
 	// The node is no longer master.
-	if s.Master.At(a.N) && s.Ignored != Rules[83] {
-		return Rules[83]
+	if s.Master.At(a.N) && s.Ignored != Rules[97] {
+		return Rules[97]
 	}
 	return nil
 }
@@ -2375,14 +2731,18 @@ func (a HandOver) Apply(s *State) {
 
 // Explain implements [Action].
 func (a HandOver) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[82] {
-		if !(s.Constants.Owner(a.B) == a.N) {
-			x.require(x.read("n", "Node", a.N), "be", x.read("Owner", "Node", s.Constants.Owner(a.B), x.read("b", "Ballot", a.B)))
+	if rule == Rules[96] {
+		if !((s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(a.B)), a.N) != 0) && (s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(a.B)), a.N) == s.Constants.Owner(a.B))) {
+			if !(s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(a.B)), a.N) != 0) {
+				x.require(x.read("MemberOf", "Member", s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(a.B)), a.N), x.read("voters", "Value", s.Voters.At(s.BallotEpoch.At(a.B)), x.read("ballotEpoch", "Inst", s.BallotEpoch.At(a.B), x.read("b", "Ballot", a.B))), x.read("n", "Node", a.N)), "differ from", operand{sort: "", value: int64(0)})
+			} else {
+				x.require(x.read("MemberOf", "Member", s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(a.B)), a.N), x.read("voters", "Value", s.Voters.At(s.BallotEpoch.At(a.B)), x.read("ballotEpoch", "Inst", s.BallotEpoch.At(a.B), x.read("b", "Ballot", a.B))), x.read("n", "Node", a.N)), "be", x.read("Owner", "Member", s.Constants.Owner(a.B), x.read("b", "Ballot", a.B)))
+			}
 		} else {
 			x.require(x.read("elected", "", s.Elected.At(a.B), x.read("b", "Ballot", a.B)), "be", operand{value: true})
 		}
 	}
-	if rule == Rules[83] {
+	if rule == Rules[97] {
 		x.require(x.read("master", "", s.Master.At(a.N), x.read("n", "Node", a.N)), "be", operand{value: false})
 	}
 }
@@ -2393,18 +2753,18 @@ type Release struct {
 	B Ballot
 }
 
-// Name implements [Action].
-func (Release) Name() string { return "Release" }
+// Index implements [Action].
+func (Release) Index() int { return 31 }
 
 // Check implements [Action].
 func (a Release) Check(s *State) *Rule {
 	// The master has released the ballot.
-	if !s.Released.At(a.B) && s.Ignored != Rules[84] {
-		return Rules[84]
+	if !s.Released.At(a.B) && s.Ignored != Rules[98] {
+		return Rules[98]
 	}
 	// The grant is for that ballot, or for an earlier one of the same owner.
-	if !((s.Grant.At(a.N) <= a.B) && (s.Constants.Owner(s.Grant.At(a.N)) == s.Constants.Owner(a.B))) && s.Ignored != Rules[85] {
-		return Rules[85]
+	if !((s.Grant.At(a.N) <= a.B) && (s.Constants.Owner(s.Grant.At(a.N)) == s.Constants.Owner(a.B))) && s.Ignored != Rules[99] {
+		return Rules[99]
 	}
 	return nil
 }
@@ -2418,14 +2778,14 @@ func (a Release) Apply(s *State) {
 
 // Explain implements [Action].
 func (a Release) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[84] {
+	if rule == Rules[98] {
 		x.require(x.read("released", "", s.Released.At(a.B), x.read("b", "Ballot", a.B)), "be", operand{value: true})
 	}
-	if rule == Rules[85] {
+	if rule == Rules[99] {
 		if !(s.Grant.At(a.N) <= a.B) {
 			x.require(x.read("b", "Ballot", a.B), "be at least", x.read("grant", "Ballot", s.Grant.At(a.N), x.read("n", "Node", a.N)))
 		} else {
-			x.require(x.read("Owner", "Node", s.Constants.Owner(s.Grant.At(a.N)), x.read("grant", "Ballot", s.Grant.At(a.N), x.read("n", "Node", a.N))), "be", x.read("Owner", "Node", s.Constants.Owner(a.B), x.read("b", "Ballot", a.B)))
+			x.require(x.read("Owner", "Member", s.Constants.Owner(s.Grant.At(a.N)), x.read("grant", "Ballot", s.Grant.At(a.N), x.read("n", "Node", a.N))), "be", x.read("Owner", "Member", s.Constants.Owner(a.B), x.read("b", "Ballot", a.B)))
 		}
 	}
 }
@@ -2435,18 +2795,18 @@ type Drop struct {
 	N Node
 }
 
-// Name implements [Action].
-func (Drop) Name() string { return "Drop" }
+// Index implements [Action].
+func (Drop) Index() int { return 32 }
 
 // Check implements [Action].
 func (a Drop) Check(s *State) *Rule {
 	// The node is not master.
-	if s.Master.At(a.N) && s.Ignored != Rules[86] {
-		return Rules[86]
+	if s.Master.At(a.N) && s.Ignored != Rules[100] {
+		return Rules[100]
 	}
 	// The grant is for one of its own ballots.
-	if !(s.Constants.Owner(s.Grant.At(a.N)) == a.N) && s.Ignored != Rules[87] {
-		return Rules[87]
+	if !((s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(s.Grant.At(a.N))), a.N) != 0) && (s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(s.Grant.At(a.N))), a.N) == s.Constants.Owner(s.Grant.At(a.N)))) && s.Ignored != Rules[101] {
+		return Rules[101]
 	}
 	return nil
 }
@@ -2459,11 +2819,15 @@ func (a Drop) Apply(s *State) {
 
 // Explain implements [Action].
 func (a Drop) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[86] {
+	if rule == Rules[100] {
 		x.require(x.read("master", "", s.Master.At(a.N), x.read("n", "Node", a.N)), "be", operand{value: false})
 	}
-	if rule == Rules[87] {
-		x.require(x.read("n", "Node", a.N), "be", x.read("Owner", "Node", s.Constants.Owner(s.Grant.At(a.N)), x.read("grant", "Ballot", s.Grant.At(a.N), x.read("n", "Node", a.N))))
+	if rule == Rules[101] {
+		if !(s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(s.Grant.At(a.N))), a.N) != 0) {
+			x.require(x.read("MemberOf", "Member", s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(s.Grant.At(a.N))), a.N), x.read("voters", "Value", s.Voters.At(s.BallotEpoch.At(s.Grant.At(a.N))), x.read("ballotEpoch", "Inst", s.BallotEpoch.At(s.Grant.At(a.N)), x.read("grant", "Ballot", s.Grant.At(a.N), x.read("n", "Node", a.N)))), x.read("n", "Node", a.N)), "differ from", operand{sort: "", value: int64(0)})
+		} else {
+			x.require(x.read("MemberOf", "Member", s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(s.Grant.At(a.N))), a.N), x.read("voters", "Value", s.Voters.At(s.BallotEpoch.At(s.Grant.At(a.N))), x.read("ballotEpoch", "Inst", s.BallotEpoch.At(s.Grant.At(a.N)), x.read("grant", "Ballot", s.Grant.At(a.N), x.read("n", "Node", a.N)))), x.read("n", "Node", a.N)), "be", x.read("Owner", "Member", s.Constants.Owner(s.Grant.At(a.N)), x.read("grant", "Ballot", s.Grant.At(a.N), x.read("n", "Node", a.N))))
+		}
 	}
 }
 
@@ -2472,26 +2836,26 @@ type Read struct {
 	N Node
 }
 
-// Name implements [Action].
-func (Read) Name() string { return "Read" }
+// Index implements [Action].
+func (Read) Index() int { return 33 }
 
 // Check implements [Action].
 func (a Read) Check(s *State) *Rule {
 	// The node is master.
-	if !s.Master.At(a.N) && s.Ignored != Rules[88] {
-		return Rules[88]
+	if !s.Master.At(a.N) && s.Ignored != Rules[102] {
+		return Rules[102]
 	}
 	// It has committed its barrier.
-	if !(s.Commit.At(a.N) >= s.Barrier.At(a.N)) && s.Ignored != Rules[89] {
-		return Rules[89]
+	if !(s.Commit.At(a.N) >= s.Barrier.At(s.Promised.At(a.N))) && s.Ignored != Rules[103] {
+		return Rules[103]
 	}
 	// The instance after its commit index belongs to its epoch.
-	if !((s.Epoch.At(a.N) <= (s.Commit.At(a.N) + 1)) && ((s.EpochEnd.At(s.Epoch.At(a.N)) == 0) || ((s.Commit.At(a.N) + 1) < s.EpochEnd.At(s.Epoch.At(a.N))))) && s.Ignored != Rules[90] {
-		return Rules[90]
+	if !((s.Epoch.At(a.N) <= (s.Commit.At(a.N) + 1)) && ((s.EpochEnd.At(s.Epoch.At(a.N)) == 0) || ((s.Commit.At(a.N) + 1) < s.EpochEnd.At(s.Epoch.At(a.N))))) && s.Ignored != Rules[104] {
+		return Rules[104]
 	}
 	// Its lease has not expired.
-	if !(s.LeaseEnd.At(a.N) > s.Clock.At(a.N)) && s.Ignored != Rules[91] {
-		return Rules[91]
+	if !(s.LeaseEnd.At(a.N) > s.Clock.At(a.N)) && s.Ignored != Rules[105] {
+		return Rules[105]
 	}
 	return nil
 }
@@ -2506,13 +2870,13 @@ func (a Read) Apply(s *State) {
 
 // Explain implements [Action].
 func (a Read) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[88] {
+	if rule == Rules[102] {
 		x.require(x.read("master", "", s.Master.At(a.N), x.read("n", "Node", a.N)), "be", operand{value: true})
 	}
-	if rule == Rules[89] {
-		x.require(x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)), "be at least", x.read("barrier", "Inst", s.Barrier.At(a.N), x.read("n", "Node", a.N)))
+	if rule == Rules[103] {
+		x.require(x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)), "be at least", x.read("barrier", "Inst", s.Barrier.At(s.Promised.At(a.N)), x.read("promised", "Ballot", s.Promised.At(a.N), x.read("n", "Node", a.N))))
 	}
-	if rule == Rules[90] {
+	if rule == Rules[104] {
 		if !(s.Epoch.At(a.N) <= (s.Commit.At(a.N) + 1)) {
 			x.require(x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N)), "be at most", x.combine(x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)), "+", operand{sort: "", value: int64(1)}, s.Commit.At(a.N)+1))
 		} else {
@@ -2520,7 +2884,7 @@ func (a Read) Explain(s *State, rule *Rule, x *Explanation) {
 			x.require(x.combine(x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)), "+", operand{sort: "", value: int64(1)}, s.Commit.At(a.N)+1), "be below", x.read("epochEnd", "Inst", s.EpochEnd.At(s.Epoch.At(a.N)), x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N))))
 		}
 	}
-	if rule == Rules[91] {
+	if rule == Rules[105] {
 		x.require(x.read("leaseEnd", "Time", s.LeaseEnd.At(a.N), x.read("n", "Node", a.N)), "be above", x.read("clock", "Time", s.Clock.At(a.N), x.read("n", "Node", a.N)))
 	}
 }
@@ -2531,14 +2895,14 @@ type BeginRead struct {
 	R Request
 }
 
-// Name implements [Action].
-func (BeginRead) Name() string { return "BeginRead" }
+// Index implements [Action].
+func (BeginRead) Index() int { return 34 }
 
 // Check implements [Action].
 func (a BeginRead) Check(s *State) *Rule {
 	// The process has not sent the request yet.
-	if !(a.R > s.Asked.At(a.P)) && s.Ignored != Rules[92] {
-		return Rules[92]
+	if !(a.R > s.Asked.At(a.P)) && s.Ignored != Rules[106] {
+		return Rules[106]
 	}
 	return nil
 }
@@ -2553,7 +2917,7 @@ func (a BeginRead) Apply(s *State) {
 
 // Explain implements [Action].
 func (a BeginRead) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[92] {
+	if rule == Rules[106] {
 		x.require(x.read("r", "Request", a.R), "be above", x.read("asked", "Request", s.Asked.At(a.P), x.read("p", "Process", a.P)))
 	}
 }
@@ -2564,14 +2928,14 @@ type AskReadIndex struct {
 	R Request
 }
 
-// Name implements [Action].
-func (AskReadIndex) Name() string { return "AskReadIndex" }
+// Index implements [Action].
+func (AskReadIndex) Index() int { return 35 }
 
 // Check implements [Action].
 func (a AskReadIndex) Check(s *State) *Rule {
 	// The request has a higher number than all earlier ones of the process.
-	if !(a.R > s.Asked.At(a.P)) && s.Ignored != Rules[93] {
-		return Rules[93]
+	if !(a.R > s.Asked.At(a.P)) && s.Ignored != Rules[107] {
+		return Rules[107]
 	}
 	return nil
 }
@@ -2585,7 +2949,7 @@ func (a AskReadIndex) Apply(s *State) {
 
 // Explain implements [Action].
 func (a AskReadIndex) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[93] {
+	if rule == Rules[107] {
 		x.require(x.read("r", "Request", a.R), "be above", x.read("asked", "Request", s.Asked.At(a.P), x.read("p", "Process", a.P)))
 	}
 }
@@ -2598,34 +2962,34 @@ type AnswerReadIndex struct {
 	I Inst
 }
 
-// Name implements [Action].
-func (AnswerReadIndex) Name() string { return "AnswerReadIndex" }
+// Index implements [Action].
+func (AnswerReadIndex) Index() int { return 36 }
 
 // Check implements [Action].
 func (a AnswerReadIndex) Check(s *State) *Rule {
 	// The process has sent the request.
-	if !(a.R <= s.Asked.At(a.P)) && s.Ignored != Rules[94] {
-		return Rules[94]
+	if !(a.R <= s.Asked.At(a.P)) && s.Ignored != Rules[108] {
+		return Rules[108]
 	}
 	// The node is master.
-	if !s.Master.At(a.N) && s.Ignored != Rules[95] {
-		return Rules[95]
+	if !s.Master.At(a.N) && s.Ignored != Rules[109] {
+		return Rules[109]
 	}
 	// It has committed its barrier.
-	if !(s.Commit.At(a.N) >= s.Barrier.At(a.N)) && s.Ignored != Rules[96] {
-		return Rules[96]
+	if !(s.Commit.At(a.N) >= s.Barrier.At(s.Promised.At(a.N))) && s.Ignored != Rules[110] {
+		return Rules[110]
 	}
 	// The instance after its commit index belongs to its epoch.
-	if !((s.Epoch.At(a.N) <= (s.Commit.At(a.N) + 1)) && ((s.EpochEnd.At(s.Epoch.At(a.N)) == 0) || ((s.Commit.At(a.N) + 1) < s.EpochEnd.At(s.Epoch.At(a.N))))) && s.Ignored != Rules[97] {
-		return Rules[97]
+	if !((s.Epoch.At(a.N) <= (s.Commit.At(a.N) + 1)) && ((s.EpochEnd.At(s.Epoch.At(a.N)) == 0) || ((s.Commit.At(a.N) + 1) < s.EpochEnd.At(s.Epoch.At(a.N))))) && s.Ignored != Rules[111] {
+		return Rules[111]
 	}
 	// Its lease has not expired.
-	if !(s.LeaseEnd.At(a.N) > s.Clock.At(a.N)) && s.Ignored != Rules[98] {
-		return Rules[98]
+	if !(s.LeaseEnd.At(a.N) > s.Clock.At(a.N)) && s.Ignored != Rules[112] {
+		return Rules[112]
 	}
 	// The index is at least the master's commit index.
-	if !(a.I >= s.Commit.At(a.N)) && s.Ignored != Rules[99] {
-		return Rules[99]
+	if !(a.I >= s.Commit.At(a.N)) && s.Ignored != Rules[113] {
+		return Rules[113]
 	}
 	return nil
 }
@@ -2642,16 +3006,16 @@ func (a AnswerReadIndex) Apply(s *State) {
 
 // Explain implements [Action].
 func (a AnswerReadIndex) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[94] {
+	if rule == Rules[108] {
 		x.require(x.read("r", "Request", a.R), "be at most", x.read("asked", "Request", s.Asked.At(a.P), x.read("p", "Process", a.P)))
 	}
-	if rule == Rules[95] {
+	if rule == Rules[109] {
 		x.require(x.read("master", "", s.Master.At(a.N), x.read("n", "Node", a.N)), "be", operand{value: true})
 	}
-	if rule == Rules[96] {
-		x.require(x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)), "be at least", x.read("barrier", "Inst", s.Barrier.At(a.N), x.read("n", "Node", a.N)))
+	if rule == Rules[110] {
+		x.require(x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)), "be at least", x.read("barrier", "Inst", s.Barrier.At(s.Promised.At(a.N)), x.read("promised", "Ballot", s.Promised.At(a.N), x.read("n", "Node", a.N))))
 	}
-	if rule == Rules[97] {
+	if rule == Rules[111] {
 		if !(s.Epoch.At(a.N) <= (s.Commit.At(a.N) + 1)) {
 			x.require(x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N)), "be at most", x.combine(x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)), "+", operand{sort: "", value: int64(1)}, s.Commit.At(a.N)+1))
 		} else {
@@ -2659,10 +3023,10 @@ func (a AnswerReadIndex) Explain(s *State, rule *Rule, x *Explanation) {
 			x.require(x.combine(x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)), "+", operand{sort: "", value: int64(1)}, s.Commit.At(a.N)+1), "be below", x.read("epochEnd", "Inst", s.EpochEnd.At(s.Epoch.At(a.N)), x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N))))
 		}
 	}
-	if rule == Rules[98] {
+	if rule == Rules[112] {
 		x.require(x.read("leaseEnd", "Time", s.LeaseEnd.At(a.N), x.read("n", "Node", a.N)), "be above", x.read("clock", "Time", s.Clock.At(a.N), x.read("n", "Node", a.N)))
 	}
-	if rule == Rules[99] {
+	if rule == Rules[113] {
 		x.require(x.read("i", "Inst", a.I), "be at least", x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)))
 	}
 }
@@ -2675,18 +3039,18 @@ type AwaitVoters struct {
 	R Request
 }
 
-// Name implements [Action].
-func (AwaitVoters) Name() string { return "AwaitVoters" }
+// Index implements [Action].
+func (AwaitVoters) Index() int { return 37 }
 
 // Check implements [Action].
 func (a AwaitVoters) Check(s *State) *Rule {
 	// The process p has sent its request.
-	if !(a.R <= s.Asked.At(a.P)) && s.Ignored != Rules[100] {
-		return Rules[100]
+	if !(a.R <= s.Asked.At(a.P)) && s.Ignored != Rules[114] {
+		return Rules[114]
 	}
 	// The process m has not sent its request yet.
-	if !(a.S > s.Asked.At(a.M)) && s.Ignored != Rules[101] {
-		return Rules[101]
+	if !(a.S > s.Asked.At(a.M)) && s.Ignored != Rules[115] {
+		return Rules[115]
 	}
 	return nil
 }
@@ -2704,10 +3068,10 @@ func (a AwaitVoters) Apply(s *State) {
 
 // Explain implements [Action].
 func (a AwaitVoters) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[100] {
+	if rule == Rules[114] {
 		x.require(x.read("r", "Request", a.R), "be at most", x.read("asked", "Request", s.Asked.At(a.P), x.read("p", "Process", a.P)))
 	}
-	if rule == Rules[101] {
+	if rule == Rules[115] {
 		x.require(x.read("s", "Request", a.S), "be above", x.read("asked", "Request", s.Asked.At(a.M), x.read("m", "Process", a.M)))
 	}
 }
@@ -2721,18 +3085,18 @@ type Confirm struct {
 	R Request
 }
 
-// Name implements [Action].
-func (Confirm) Name() string { return "Confirm" }
+// Index implements [Action].
+func (Confirm) Index() int { return 38 }
 
 // Check implements [Action].
 func (a Confirm) Check(s *State) *Rule {
 	// The process has sent the request.
-	if !(a.R <= s.Asked.At(a.P)) && s.Ignored != Rules[102] {
-		return Rules[102]
+	if !(a.R <= s.Asked.At(a.P)) && s.Ignored != Rules[116] {
+		return Rules[116]
 	}
 	// The node has promised no higher ballot.
-	if !(s.Promised.At(a.N) <= a.B) && s.Ignored != Rules[103] {
-		return Rules[103]
+	if !(s.Promised.At(a.N) <= a.B) && s.Ignored != Rules[117] {
+		return Rules[117]
 	}
 	return nil
 }
@@ -2749,10 +3113,10 @@ func (a Confirm) Apply(s *State) {
 
 // Explain implements [Action].
 func (a Confirm) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[102] {
+	if rule == Rules[116] {
 		x.require(x.read("r", "Request", a.R), "be at most", x.read("asked", "Request", s.Asked.At(a.P), x.read("p", "Process", a.P)))
 	}
-	if rule == Rules[103] {
+	if rule == Rules[117] {
 		x.require(x.read("b", "Ballot", a.B), "be at least", x.read("promised", "Ballot", s.Promised.At(a.N), x.read("n", "Node", a.N)))
 	}
 }
@@ -2768,40 +3132,40 @@ type AnswerConfirmed struct {
 	Q NodeSet
 }
 
-// Name implements [Action].
-func (AnswerConfirmed) Name() string { return "AnswerConfirmed" }
+// Index implements [Action].
+func (AnswerConfirmed) Index() int { return 39 }
 
 // Check implements [Action].
 func (a AnswerConfirmed) Check(s *State) *Rule {
 	// The process has sent the request.
-	if !(a.R <= s.Asked.At(a.P)) && s.Ignored != Rules[104] {
-		return Rules[104]
+	if !(a.R <= s.Asked.At(a.P)) && s.Ignored != Rules[118] {
+		return Rules[118]
 	}
 	// The node is master.
-	if !s.Master.At(a.N) && s.Ignored != Rules[105] {
-		return Rules[105]
+	if !s.Master.At(a.N) && s.Ignored != Rules[119] {
+		return Rules[119]
 	}
 	// It has committed its barrier.
-	if !(s.Commit.At(a.N) >= s.Barrier.At(a.N)) && s.Ignored != Rules[106] {
-		return Rules[106]
+	if !(s.Commit.At(a.N) >= s.Barrier.At(s.Promised.At(a.N))) && s.Ignored != Rules[120] {
+		return Rules[120]
 	}
 	// The instance after its commit index belongs to its epoch.
-	if !((s.Epoch.At(a.N) <= (s.Commit.At(a.N) + 1)) && ((s.EpochEnd.At(s.Epoch.At(a.N)) == 0) || ((s.Commit.At(a.N) + 1) < s.EpochEnd.At(s.Epoch.At(a.N))))) && s.Ignored != Rules[107] {
-		return Rules[107]
+	if !((s.Epoch.At(a.N) <= (s.Commit.At(a.N) + 1)) && ((s.EpochEnd.At(s.Epoch.At(a.N)) == 0) || ((s.Commit.At(a.N) + 1) < s.EpochEnd.At(s.Epoch.At(a.N))))) && s.Ignored != Rules[121] {
+		return Rules[121]
 	}
 	// The nodes are a quorum of the master's epoch.
-	if !contains(s.Constants.Quorums(s.Voters.At(s.Epoch.At(a.N))), a.Q) && s.Ignored != Rules[108] {
-		return Rules[108]
+	if !contains(s.Constants.Quorums(s.Voters.At(s.Epoch.At(a.N))), a.Q) && s.Ignored != Rules[122] {
+		return Rules[122]
 	}
 	// Each of the others has confirmed the master's ballot after the request was sent.
 	if !a.Q.all(nil, func(a1 Node) bool {
 		return ((a1 == a.N) || (s.Confirmed.At(a1).At(s.Promised.At(a.N)).At(a.P) >= a.R)) || ((s.Awaited.At(a.M).At(a.P).At(a.R) != 0) && (s.Confirmed.At(a1).At(s.Promised.At(a.N)).At(a.M) >= s.Awaited.At(a.M).At(a.P).At(a.R)))
-	}) && s.Ignored != Rules[109] {
-		return Rules[109]
+	}) && s.Ignored != Rules[123] {
+		return Rules[123]
 	}
 	// The index is at least the master's commit index.
-	if !(a.I >= s.Commit.At(a.N)) && s.Ignored != Rules[110] {
-		return Rules[110]
+	if !(a.I >= s.Commit.At(a.N)) && s.Ignored != Rules[124] {
+		return Rules[124]
 	}
 	return nil
 }
@@ -2821,16 +3185,16 @@ func (a AnswerConfirmed) Apply(s *State) {
 
 // Explain implements [Action].
 func (a AnswerConfirmed) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[104] {
+	if rule == Rules[118] {
 		x.require(x.read("r", "Request", a.R), "be at most", x.read("asked", "Request", s.Asked.At(a.P), x.read("p", "Process", a.P)))
 	}
-	if rule == Rules[105] {
+	if rule == Rules[119] {
 		x.require(x.read("master", "", s.Master.At(a.N), x.read("n", "Node", a.N)), "be", operand{value: true})
 	}
-	if rule == Rules[106] {
-		x.require(x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)), "be at least", x.read("barrier", "Inst", s.Barrier.At(a.N), x.read("n", "Node", a.N)))
+	if rule == Rules[120] {
+		x.require(x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)), "be at least", x.read("barrier", "Inst", s.Barrier.At(s.Promised.At(a.N)), x.read("promised", "Ballot", s.Promised.At(a.N), x.read("n", "Node", a.N))))
 	}
-	if rule == Rules[107] {
+	if rule == Rules[121] {
 		if !(s.Epoch.At(a.N) <= (s.Commit.At(a.N) + 1)) {
 			x.require(x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N)), "be at most", x.combine(x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)), "+", operand{sort: "", value: int64(1)}, s.Commit.At(a.N)+1))
 		} else {
@@ -2838,10 +3202,10 @@ func (a AnswerConfirmed) Explain(s *State, rule *Rule, x *Explanation) {
 			x.require(x.combine(x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)), "+", operand{sort: "", value: int64(1)}, s.Commit.At(a.N)+1), "be below", x.read("epochEnd", "Inst", s.EpochEnd.At(s.Epoch.At(a.N)), x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N))))
 		}
 	}
-	if rule == Rules[108] {
+	if rule == Rules[122] {
 		x.require(x.read("q", "", a.Q), "be in", x.read("Quorums", "", s.Constants.Quorums(s.Voters.At(s.Epoch.At(a.N))), x.read("voters", "Value", s.Voters.At(s.Epoch.At(a.N)), x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N)))))
 	}
-	if rule == Rules[109] {
+	if rule == Rules[123] {
 		_ = a.Q.all(nil, func(a2 Node) bool {
 			return (((a2 == a.N) || (s.Confirmed.At(a2).At(s.Promised.At(a.N)).At(a.P) >= a.R)) || ((s.Awaited.At(a.M).At(a.P).At(a.R) != 0) && (s.Confirmed.At(a2).At(s.Promised.At(a.N)).At(a.M) >= s.Awaited.At(a.M).At(a.P).At(a.R)))) ||
 				func() bool {
@@ -2856,7 +3220,7 @@ func (a AnswerConfirmed) Explain(s *State, rule *Rule, x *Explanation) {
 				}()
 		})
 	}
-	if rule == Rules[110] {
+	if rule == Rules[124] {
 		x.require(x.read("i", "Inst", a.I), "be at least", x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)))
 	}
 }
@@ -2871,18 +3235,18 @@ type FinishRead struct {
 	I Inst
 }
 
-// Name implements [Action].
-func (FinishRead) Name() string { return "FinishRead" }
+// Index implements [Action].
+func (FinishRead) Index() int { return 40 }
 
 // Check implements [Action].
 func (a FinishRead) Check(s *State) *Rule {
 	// A master has responded with the index to the read's request, or to a later one.
-	if !((a.S >= a.R) && s.ReadIndex.At(a.P).At(a.S).At(a.I)) && s.Ignored != Rules[111] {
-		return Rules[111]
+	if !((a.S >= a.R) && s.ReadIndex.At(a.P).At(a.S).At(a.I)) && s.Ignored != Rules[125] {
+		return Rules[125]
 	}
 	// The node has committed the index.
-	if !(s.Commit.At(a.N) >= a.I) && s.Ignored != Rules[112] {
-		return Rules[112]
+	if !(s.Commit.At(a.N) >= a.I) && s.Ignored != Rules[126] {
+		return Rules[126]
 	}
 	return nil
 }
@@ -2900,14 +3264,14 @@ func (a FinishRead) Apply(s *State) {
 
 // Explain implements [Action].
 func (a FinishRead) Explain(s *State, rule *Rule, x *Explanation) {
-	if rule == Rules[111] {
+	if rule == Rules[125] {
 		if !(a.S >= a.R) {
 			x.require(x.read("r", "Request", a.R), "be at most", x.read("s", "Request", a.S))
 		} else {
 			x.require(x.read("readIndex", "", s.ReadIndex.At(a.P).At(a.S).At(a.I), x.read("p", "Process", a.P), x.read("s", "Request", a.S), x.read("i", "Inst", a.I)), "be", operand{value: true})
 		}
 	}
-	if rule == Rules[112] {
+	if rule == Rules[126] {
 		x.require(x.read("i", "Inst", a.I), "be at most", x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)))
 	}
 }
@@ -2940,6 +3304,18 @@ var Invariants = []Property{
 							return false
 						}())
 			})
+		},
+	},
+	{
+		Name:      "I_FirstEpoch",
+		Doc:       "The initial voters have an epoch.",
+		Variables: []string{"lastEpoch", "epochEnd"},
+		Holds: func(s *State, f *Focus) bool {
+			return (0 == s.LastEpoch) || (s.EpochEnd.At(0) != 0)
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			x.require(operand{sort: "", value: int64(0)}, "be", x.read("lastEpoch", "Inst", s.LastEpoch))
+			x.require(x.read("epochEnd", "Inst", s.EpochEnd.At(0), operand{sort: "", value: int64(0)}), "differ from", operand{sort: "", value: int64(0)})
 		},
 	},
 	{
@@ -3020,6 +3396,111 @@ var Invariants = []Property{
 		},
 	},
 	{
+		Name:      "I_BallotEpoch",
+		Doc:       "A ballot belongs to an epoch that has begun.",
+		Variables: []string{"ballotEpoch", "decided", "lastEpoch", "epochEnd"},
+		Holds: func(s *State, f *Focus) bool {
+			return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
+				return ((s.BallotEpoch.At(b1) == s.LastEpoch) || (s.EpochEnd.At(s.BallotEpoch.At(b1)) != 0)) && (s.BallotEpoch.At(b1) <= (s.Decided + 1))
+			})
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b2 Ballot) bool {
+				return (((s.BallotEpoch.At(b2) == s.LastEpoch) || (s.EpochEnd.At(s.BallotEpoch.At(b2)) != 0)) && (s.BallotEpoch.At(b2) <= (s.Decided + 1))) ||
+					func() bool {
+						if !((s.BallotEpoch.At(b2) == s.LastEpoch) || (s.EpochEnd.At(s.BallotEpoch.At(b2)) != 0)) {
+							x.require(x.read("ballotEpoch", "Inst", s.BallotEpoch.At(b2), x.read("b", "Ballot", b2)), "be", x.read("lastEpoch", "Inst", s.LastEpoch))
+							x.require(x.read("epochEnd", "Inst", s.EpochEnd.At(s.BallotEpoch.At(b2)), x.read("ballotEpoch", "Inst", s.BallotEpoch.At(b2), x.read("b", "Ballot", b2))), "differ from", operand{sort: "", value: int64(0)})
+						} else {
+							x.require(x.read("ballotEpoch", "Inst", s.BallotEpoch.At(b2), x.read("b", "Ballot", b2)), "be at most", x.combine(x.read("decided", "Inst", s.Decided), "+", operand{sort: "", value: int64(1)}, s.Decided+1))
+						}
+						return false
+					}()
+			})
+		},
+	},
+	{
+		Name:      "I_LastMember",
+		Doc:       "The latest voters have the highest assigned member ID.",
+		Variables: []string{"lastEpoch", "epochEnd", "voters"},
+		Holds: func(s *State, f *Focus) bool {
+			return allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(e1 Inst) bool {
+				return !((e1 == s.LastEpoch) || (s.EpochEnd.At(e1) != 0)) ||
+					(s.Constants.LastMember(s.Voters.At(e1)) <= s.Constants.LastMember(s.Voters.At(s.LastEpoch)))
+			})
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(e2 Inst) bool {
+				return !((e2 == s.LastEpoch) || (s.EpochEnd.At(e2) != 0)) ||
+					((s.Constants.LastMember(s.Voters.At(e2)) <= s.Constants.LastMember(s.Voters.At(s.LastEpoch))) ||
+						func() bool {
+							x.require(x.read("LastMember", "Member", s.Constants.LastMember(s.Voters.At(e2)), x.read("voters", "Value", s.Voters.At(e2), x.read("e", "Inst", e2))), "be at most", x.read("LastMember", "Member", s.Constants.LastMember(s.Voters.At(s.LastEpoch)), x.read("voters", "Value", s.Voters.At(s.LastEpoch), x.read("lastEpoch", "Inst", s.LastEpoch))))
+							x.premise(func() {
+								if e2 == s.LastEpoch {
+									x.require(x.read("e", "Inst", e2), "differ from", x.read("lastEpoch", "Inst", s.LastEpoch))
+								} else {
+									x.require(x.read("epochEnd", "Inst", s.EpochEnd.At(e2), x.read("e", "Inst", e2)), "be", operand{sort: "", value: int64(0)})
+								}
+							})
+							return false
+						}())
+			})
+		},
+	},
+	{
+		Name:      "I_OneDisk",
+		Doc:       "A member ID belongs to one disk.",
+		Variables: []string{"lastEpoch", "epochEnd", "voters"},
+		Holds: func(s *State, f *Focus) bool {
+			return allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(e1 Inst) bool {
+				return !((e1 == s.LastEpoch) || (s.EpochEnd.At(e1) != 0)) ||
+					allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(f1 Inst) bool {
+						return !((f1 == s.LastEpoch) || (s.EpochEnd.At(f1) != 0)) ||
+							s.nodes.all(f.Node, func(a1 Node) bool {
+								return !(s.Constants.MemberOf(s.Voters.At(e1), a1) != 0) ||
+									s.nodes.all(f.Node, func(d1 Node) bool {
+										return !(s.Constants.MemberOf(s.Voters.At(e1), a1) == s.Constants.MemberOf(s.Voters.At(f1), d1)) ||
+											(a1 == d1)
+									})
+							})
+					})
+			})
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(e2 Inst) bool {
+				return !((e2 == s.LastEpoch) || (s.EpochEnd.At(e2) != 0)) ||
+					allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(f2 Inst) bool {
+						return !((f2 == s.LastEpoch) || (s.EpochEnd.At(f2) != 0)) ||
+							s.nodes.all(f.Node, func(a2 Node) bool {
+								return !(s.Constants.MemberOf(s.Voters.At(e2), a2) != 0) ||
+									s.nodes.all(f.Node, func(d2 Node) bool {
+										return !(s.Constants.MemberOf(s.Voters.At(e2), a2) == s.Constants.MemberOf(s.Voters.At(f2), d2)) ||
+											((a2 == d2) ||
+												func() bool {
+													x.require(x.read("a", "Node", a2), "be", x.read("d", "Node", d2))
+													x.premise(func() {
+														if e2 == s.LastEpoch {
+															x.require(x.read("e", "Inst", e2), "differ from", x.read("lastEpoch", "Inst", s.LastEpoch))
+														} else {
+															x.require(x.read("epochEnd", "Inst", s.EpochEnd.At(e2), x.read("e", "Inst", e2)), "be", operand{sort: "", value: int64(0)})
+														}
+														if f2 == s.LastEpoch {
+															x.require(x.read("f", "Inst", f2), "differ from", x.read("lastEpoch", "Inst", s.LastEpoch))
+														} else {
+															x.require(x.read("epochEnd", "Inst", s.EpochEnd.At(f2), x.read("f", "Inst", f2)), "be", operand{sort: "", value: int64(0)})
+														}
+														x.require(x.read("MemberOf", "Member", s.Constants.MemberOf(s.Voters.At(e2), a2), x.read("voters", "Value", s.Voters.At(e2), x.read("e", "Inst", e2)), x.read("a", "Node", a2)), "be", operand{sort: "", value: int64(0)})
+														x.require(x.read("MemberOf", "Member", s.Constants.MemberOf(s.Voters.At(e2), a2), x.read("voters", "Value", s.Voters.At(e2), x.read("e", "Inst", e2)), x.read("a", "Node", a2)), "differ from", x.read("MemberOf", "Member", s.Constants.MemberOf(s.Voters.At(f2), d2), x.read("voters", "Value", s.Voters.At(f2), x.read("f", "Inst", f2)), x.read("d", "Node", d2)))
+													})
+													return false
+												}())
+									})
+							})
+					})
+			})
+		},
+	},
+	{
 		Name:      "I_Behind",
 		Doc:       "A node's disk is not ahead of its memory, and it has committed only decided instances.",
 		Variables: []string{"promised", "commit", "diskPromise", "snapshot", "decided"},
@@ -3049,23 +3530,27 @@ var Invariants = []Property{
 	{
 		Name:      "I_Roles",
 		Doc:       "A candidate or master uses its own ballot of its own epoch. A ballot is elected once.",
-		Variables: []string{"promised", "epoch", "candidate", "master", "ballotEpoch", "elected"},
+		Variables: []string{"promised", "epoch", "candidate", "master", "ballotEpoch", "elected", "voters"},
 		Holds: func(s *State, f *Focus) bool {
 			return s.nodes.all(f.Node, func(n1 Node) bool {
-				return (!(s.Candidate.At(n1) || s.Master.At(n1)) || ((s.Promised.At(n1) > 0) && (s.Constants.Owner(s.Promised.At(n1)) == n1) && (s.BallotEpoch.At(s.Promised.At(n1)) == s.Epoch.At(n1)))) && (!s.Candidate.At(n1) || !s.Elected.At(s.Promised.At(n1))) && (!s.Master.At(n1) || s.Elected.At(s.Promised.At(n1)))
+				return (!(s.Candidate.At(n1) || s.Master.At(n1)) || ((s.Promised.At(n1) > 0) && (s.Constants.MemberOf(s.Voters.At(s.Epoch.At(n1)), n1) != 0) && (s.Constants.MemberOf(s.Voters.At(s.Epoch.At(n1)), n1) == s.Constants.Owner(s.Promised.At(n1))) && (s.BallotEpoch.At(s.Promised.At(n1)) == s.Epoch.At(n1)))) && (!s.Candidate.At(n1) || !s.Elected.At(s.Promised.At(n1))) && (!s.Master.At(n1) || s.Elected.At(s.Promised.At(n1)))
 			})
 		},
 		Explain: func(s *State, f *Focus, x *Explanation) {
 			_ = s.nodes.all(f.Node, func(n2 Node) bool {
-				return ((!(s.Candidate.At(n2) || s.Master.At(n2)) || ((s.Promised.At(n2) > 0) && (s.Constants.Owner(s.Promised.At(n2)) == n2) && (s.BallotEpoch.At(s.Promised.At(n2)) == s.Epoch.At(n2)))) && (!s.Candidate.At(n2) || !s.Elected.At(s.Promised.At(n2))) && (!s.Master.At(n2) || s.Elected.At(s.Promised.At(n2)))) ||
+				return ((!(s.Candidate.At(n2) || s.Master.At(n2)) || ((s.Promised.At(n2) > 0) && (s.Constants.MemberOf(s.Voters.At(s.Epoch.At(n2)), n2) != 0) && (s.Constants.MemberOf(s.Voters.At(s.Epoch.At(n2)), n2) == s.Constants.Owner(s.Promised.At(n2))) && (s.BallotEpoch.At(s.Promised.At(n2)) == s.Epoch.At(n2)))) && (!s.Candidate.At(n2) || !s.Elected.At(s.Promised.At(n2))) && (!s.Master.At(n2) || s.Elected.At(s.Promised.At(n2)))) ||
 					func() bool {
-						if !((!(s.Candidate.At(n2) || s.Master.At(n2)) || ((s.Promised.At(n2) > 0) && (s.Constants.Owner(s.Promised.At(n2)) == n2) && (s.BallotEpoch.At(s.Promised.At(n2)) == s.Epoch.At(n2)))) && (!s.Candidate.At(n2) || !s.Elected.At(s.Promised.At(n2)))) {
-							if !(!(s.Candidate.At(n2) || s.Master.At(n2)) || ((s.Promised.At(n2) > 0) && (s.Constants.Owner(s.Promised.At(n2)) == n2) && (s.BallotEpoch.At(s.Promised.At(n2)) == s.Epoch.At(n2)))) {
-								if !((s.Promised.At(n2) > 0) && (s.Constants.Owner(s.Promised.At(n2)) == n2)) {
+						if !((!(s.Candidate.At(n2) || s.Master.At(n2)) || ((s.Promised.At(n2) > 0) && (s.Constants.MemberOf(s.Voters.At(s.Epoch.At(n2)), n2) != 0) && (s.Constants.MemberOf(s.Voters.At(s.Epoch.At(n2)), n2) == s.Constants.Owner(s.Promised.At(n2))) && (s.BallotEpoch.At(s.Promised.At(n2)) == s.Epoch.At(n2)))) && (!s.Candidate.At(n2) || !s.Elected.At(s.Promised.At(n2)))) {
+							if !(!(s.Candidate.At(n2) || s.Master.At(n2)) || ((s.Promised.At(n2) > 0) && (s.Constants.MemberOf(s.Voters.At(s.Epoch.At(n2)), n2) != 0) && (s.Constants.MemberOf(s.Voters.At(s.Epoch.At(n2)), n2) == s.Constants.Owner(s.Promised.At(n2))) && (s.BallotEpoch.At(s.Promised.At(n2)) == s.Epoch.At(n2)))) {
+								if !((s.Promised.At(n2) > 0) && (s.Constants.MemberOf(s.Voters.At(s.Epoch.At(n2)), n2) != 0) && (s.Constants.MemberOf(s.Voters.At(s.Epoch.At(n2)), n2) == s.Constants.Owner(s.Promised.At(n2)))) {
 									if !(s.Promised.At(n2) > 0) {
 										x.require(x.read("promised", "Ballot", s.Promised.At(n2), x.read("n", "Node", n2)), "be above", operand{sort: "", value: int64(0)})
 									} else {
-										x.require(x.read("Owner", "Node", s.Constants.Owner(s.Promised.At(n2)), x.read("promised", "Ballot", s.Promised.At(n2), x.read("n", "Node", n2))), "be", x.read("n", "Node", n2))
+										if !(s.Constants.MemberOf(s.Voters.At(s.Epoch.At(n2)), n2) != 0) {
+											x.require(x.read("MemberOf", "Member", s.Constants.MemberOf(s.Voters.At(s.Epoch.At(n2)), n2), x.read("voters", "Value", s.Voters.At(s.Epoch.At(n2)), x.read("epoch", "Inst", s.Epoch.At(n2), x.read("n", "Node", n2))), x.read("n", "Node", n2)), "differ from", operand{sort: "", value: int64(0)})
+										} else {
+											x.require(x.read("MemberOf", "Member", s.Constants.MemberOf(s.Voters.At(s.Epoch.At(n2)), n2), x.read("voters", "Value", s.Voters.At(s.Epoch.At(n2)), x.read("epoch", "Inst", s.Epoch.At(n2), x.read("n", "Node", n2))), x.read("n", "Node", n2)), "be", x.read("Owner", "Member", s.Constants.Owner(s.Promised.At(n2)), x.read("promised", "Ballot", s.Promised.At(n2), x.read("n", "Node", n2))))
+										}
 									}
 								} else {
 									x.require(x.read("ballotEpoch", "Inst", s.BallotEpoch.At(s.Promised.At(n2)), x.read("promised", "Ballot", s.Promised.At(n2), x.read("n", "Node", n2))), "be", x.read("epoch", "Inst", s.Epoch.At(n2), x.read("n", "Node", n2)))
@@ -3097,31 +3582,39 @@ var Invariants = []Property{
 	{
 		Name:      "I_Elected",
 		Doc:       "An elected ballot cannot be started again.",
-		Variables: []string{"diskPromise", "ballotEpoch", "elected", "decided", "lastEpoch", "epochEnd"},
+		Variables: []string{"diskPromise", "ballotEpoch", "elected", "voters"},
 		Holds: func(s *State, f *Focus) bool {
 			return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
 				return !s.Elected.At(b1) ||
-					((b1 > 0) && (s.DiskPromise.At(s.Constants.Owner(b1)) >= b1) && ((s.BallotEpoch.At(b1) == s.LastEpoch) || (s.EpochEnd.At(s.BallotEpoch.At(b1)) != 0)) && (s.BallotEpoch.At(b1) <= (s.Decided + 1)))
+					((b1 > 0) && !s.nodes.all(nil, func(o1 Node) bool {
+						return !((s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(b1)), o1) != 0) && (s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(b1)), o1) == s.Constants.Owner(b1)) && (s.DiskPromise.At(o1) >= b1))
+					}))
 			})
 		},
 		Explain: func(s *State, f *Focus, x *Explanation) {
 			_ = allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b2 Ballot) bool {
 				return !s.Elected.At(b2) ||
-					(((b2 > 0) && (s.DiskPromise.At(s.Constants.Owner(b2)) >= b2) && ((s.BallotEpoch.At(b2) == s.LastEpoch) || (s.EpochEnd.At(s.BallotEpoch.At(b2)) != 0)) && (s.BallotEpoch.At(b2) <= (s.Decided + 1))) ||
+					(((b2 > 0) && !s.nodes.all(nil, func(o2 Node) bool {
+						return !((s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(b2)), o2) != 0) && (s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(b2)), o2) == s.Constants.Owner(b2)) && (s.DiskPromise.At(o2) >= b2))
+					})) ||
 						func() bool {
-							if !((b2 > 0) && (s.DiskPromise.At(s.Constants.Owner(b2)) >= b2)) {
-								if !(b2 > 0) {
-									x.require(x.read("b", "Ballot", b2), "be above", operand{sort: "", value: int64(0)})
-								} else {
-									x.require(x.read("diskPromise", "Ballot", s.DiskPromise.At(s.Constants.Owner(b2)), x.read("Owner", "Node", s.Constants.Owner(b2), x.read("b", "Ballot", b2))), "be at least", x.read("b", "Ballot", b2))
-								}
+							if !(b2 > 0) {
+								x.require(x.read("b", "Ballot", b2), "be above", operand{sort: "", value: int64(0)})
 							} else {
-								if !((s.BallotEpoch.At(b2) == s.LastEpoch) || (s.EpochEnd.At(s.BallotEpoch.At(b2)) != 0)) {
-									x.require(x.read("ballotEpoch", "Inst", s.BallotEpoch.At(b2), x.read("b", "Ballot", b2)), "be", x.read("lastEpoch", "Inst", s.LastEpoch))
-									x.require(x.read("epochEnd", "Inst", s.EpochEnd.At(s.BallotEpoch.At(b2)), x.read("ballotEpoch", "Inst", s.BallotEpoch.At(b2), x.read("b", "Ballot", b2))), "differ from", operand{sort: "", value: int64(0)})
-								} else {
-									x.require(x.read("ballotEpoch", "Inst", s.BallotEpoch.At(b2), x.read("b", "Ballot", b2)), "be at most", x.combine(x.read("decided", "Inst", s.Decided), "+", operand{sort: "", value: int64(1)}, s.Decided+1))
-								}
+								s.nodes.all(nil, func(o3 Node) bool {
+									return func() bool {
+										if !((s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(b2)), o3) != 0) && (s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(b2)), o3) == s.Constants.Owner(b2))) {
+											if !(s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(b2)), o3) != 0) {
+												x.require(x.read("MemberOf", "Member", s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(b2)), o3), x.read("voters", "Value", s.Voters.At(s.BallotEpoch.At(b2)), x.read("ballotEpoch", "Inst", s.BallotEpoch.At(b2), x.read("b", "Ballot", b2))), x.read("o", "Node", o3)), "differ from", operand{sort: "", value: int64(0)})
+											} else {
+												x.require(x.read("MemberOf", "Member", s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(b2)), o3), x.read("voters", "Value", s.Voters.At(s.BallotEpoch.At(b2)), x.read("ballotEpoch", "Inst", s.BallotEpoch.At(b2), x.read("b", "Ballot", b2))), x.read("o", "Node", o3)), "be", x.read("Owner", "Member", s.Constants.Owner(b2), x.read("b", "Ballot", b2)))
+											}
+										} else {
+											x.require(x.read("diskPromise", "Ballot", s.DiskPromise.At(o3), x.read("o", "Node", o3)), "be at least", x.read("b", "Ballot", b2))
+										}
+										return true
+									}()
+								})
 							}
 							x.premise(func() {
 								x.require(x.read("elected", "", s.Elected.At(b2), x.read("b", "Ballot", b2)), "be", operand{value: false})
@@ -3212,13 +3705,15 @@ var Invariants = []Property{
 	},
 	{
 		Name:      "I_Promises",
-		Doc:       "A node keeps its promises. Only the owner promises a ballot before its Prepare is sent.",
-		Variables: []string{"promised", "diskPromise", "promiseMade"},
+		Doc:       "Only voters make promises, and they keep them. Only the owner promises a ballot before its Prepare is sent.",
+		Variables: []string{"promised", "diskPromise", "promiseMade", "ballotEpoch", "voters"},
 		Holds: func(s *State, f *Focus) bool {
 			return s.nodes.all(f.Node, func(a1 Node) bool {
 				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
 					return !s.PromiseMade.At(a1).At(b1) ||
-						((s.Promised.At(a1) >= b1) && ((a1 == s.Constants.Owner(b1)) || (s.DiskPromise.At(s.Constants.Owner(b1)) >= b1)))
+						((s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(b1)), a1) != 0) && (s.Promised.At(a1) >= b1) && !s.nodes.all(nil, func(o1 Node) bool {
+							return !((s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(b1)), o1) != 0) && (s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(b1)), o1) == s.Constants.Owner(b1)) && ((a1 == o1) || (s.DiskPromise.At(o1) >= b1)))
+						}))
 				})
 			})
 		},
@@ -3226,13 +3721,32 @@ var Invariants = []Property{
 			_ = s.nodes.all(f.Node, func(a2 Node) bool {
 				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b2 Ballot) bool {
 					return !s.PromiseMade.At(a2).At(b2) ||
-						(((s.Promised.At(a2) >= b2) && ((a2 == s.Constants.Owner(b2)) || (s.DiskPromise.At(s.Constants.Owner(b2)) >= b2))) ||
+						(((s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(b2)), a2) != 0) && (s.Promised.At(a2) >= b2) && !s.nodes.all(nil, func(o2 Node) bool {
+							return !((s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(b2)), o2) != 0) && (s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(b2)), o2) == s.Constants.Owner(b2)) && ((a2 == o2) || (s.DiskPromise.At(o2) >= b2)))
+						})) ||
 							func() bool {
-								if !(s.Promised.At(a2) >= b2) {
-									x.require(x.read("promised", "Ballot", s.Promised.At(a2), x.read("a", "Node", a2)), "be at least", x.read("b", "Ballot", b2))
+								if !((s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(b2)), a2) != 0) && (s.Promised.At(a2) >= b2)) {
+									if !(s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(b2)), a2) != 0) {
+										x.require(x.read("MemberOf", "Member", s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(b2)), a2), x.read("voters", "Value", s.Voters.At(s.BallotEpoch.At(b2)), x.read("ballotEpoch", "Inst", s.BallotEpoch.At(b2), x.read("b", "Ballot", b2))), x.read("a", "Node", a2)), "differ from", operand{sort: "", value: int64(0)})
+									} else {
+										x.require(x.read("promised", "Ballot", s.Promised.At(a2), x.read("a", "Node", a2)), "be at least", x.read("b", "Ballot", b2))
+									}
 								} else {
-									x.require(x.read("a", "Node", a2), "be", x.read("Owner", "Node", s.Constants.Owner(b2), x.read("b", "Ballot", b2)))
-									x.require(x.read("diskPromise", "Ballot", s.DiskPromise.At(s.Constants.Owner(b2)), x.read("Owner", "Node", s.Constants.Owner(b2), x.read("b", "Ballot", b2))), "be at least", x.read("b", "Ballot", b2))
+									s.nodes.all(nil, func(o3 Node) bool {
+										return func() bool {
+											if !((s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(b2)), o3) != 0) && (s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(b2)), o3) == s.Constants.Owner(b2))) {
+												if !(s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(b2)), o3) != 0) {
+													x.require(x.read("MemberOf", "Member", s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(b2)), o3), x.read("voters", "Value", s.Voters.At(s.BallotEpoch.At(b2)), x.read("ballotEpoch", "Inst", s.BallotEpoch.At(b2), x.read("b", "Ballot", b2))), x.read("o", "Node", o3)), "differ from", operand{sort: "", value: int64(0)})
+												} else {
+													x.require(x.read("MemberOf", "Member", s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(b2)), o3), x.read("voters", "Value", s.Voters.At(s.BallotEpoch.At(b2)), x.read("ballotEpoch", "Inst", s.BallotEpoch.At(b2), x.read("b", "Ballot", b2))), x.read("o", "Node", o3)), "be", x.read("Owner", "Member", s.Constants.Owner(b2), x.read("b", "Ballot", b2)))
+												}
+											} else {
+												x.require(x.read("a", "Node", a2), "be", x.read("o", "Node", o3))
+												x.require(x.read("diskPromise", "Ballot", s.DiskPromise.At(o3), x.read("o", "Node", o3)), "be at least", x.read("b", "Ballot", b2))
+											}
+											return true
+										}()
+									})
 								}
 								x.premise(func() {
 									x.require(x.read("promiseMade", "", s.PromiseMade.At(a2).At(b2), x.read("a", "Node", a2), x.read("b", "Ballot", b2)), "be", operand{value: false})
@@ -3440,13 +3954,13 @@ var Invariants = []Property{
 	{
 		Name:      "I_Votes",
 		Doc:       "A node's log accounts for all its votes.",
-		Variables: []string{"accepted", "snapshot", "proposal", "unsyncedVote", "vote", "lowest"},
+		Variables: []string{"accepted", "snapshot", "proposal", "unsyncedVote", "vote", "forgotten", "lowest"},
 		Holds: func(s *State, f *Focus) bool {
 			return s.nodes.all(f.Node, func(a1 Node) bool {
 				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
 					return allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i1 Inst) bool {
 						return !(s.Vote.At(a1).At(b1).At(i1) || s.UnsyncedVote.At(a1).At(b1).At(i1)) ||
-							((s.Proposal.At(b1).At(i1) != 0) && ((i1 <= s.Snapshot.At(a1)) || ((s.Accepted.At(a1).At(i1) >= b1) || ((s.Lowest.At(i1) != 0) && (s.Accepted.At(a1).At(i1) >= s.Lowest.At(i1))))))
+							((s.Proposal.At(b1).At(i1) != 0) && ((i1 <= s.Snapshot.At(a1)) || (((s.Accepted.At(a1).At(i1) >= b1) || ((s.Lowest.At(i1) != 0) && (s.Accepted.At(a1).At(i1) >= s.Lowest.At(i1)))) || s.Forgotten.At(b1).At(i1))))
 					})
 				})
 			})
@@ -3456,7 +3970,7 @@ var Invariants = []Property{
 				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b2 Ballot) bool {
 					return allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i2 Inst) bool {
 						return !(s.Vote.At(a2).At(b2).At(i2) || s.UnsyncedVote.At(a2).At(b2).At(i2)) ||
-							(((s.Proposal.At(b2).At(i2) != 0) && ((i2 <= s.Snapshot.At(a2)) || ((s.Accepted.At(a2).At(i2) >= b2) || ((s.Lowest.At(i2) != 0) && (s.Accepted.At(a2).At(i2) >= s.Lowest.At(i2)))))) ||
+							(((s.Proposal.At(b2).At(i2) != 0) && ((i2 <= s.Snapshot.At(a2)) || (((s.Accepted.At(a2).At(i2) >= b2) || ((s.Lowest.At(i2) != 0) && (s.Accepted.At(a2).At(i2) >= s.Lowest.At(i2)))) || s.Forgotten.At(b2).At(i2)))) ||
 								func() bool {
 									if !(s.Proposal.At(b2).At(i2) != 0) {
 										x.require(x.read("proposal", "Value", s.Proposal.At(b2).At(i2), x.read("b", "Ballot", b2), x.read("i", "Inst", i2)), "differ from", operand{sort: "", value: int64(0)})
@@ -3468,6 +3982,7 @@ var Invariants = []Property{
 										} else {
 											x.require(x.read("accepted", "Ballot", s.Accepted.At(a2).At(i2), x.read("a", "Node", a2), x.read("i", "Inst", i2)), "be at least", x.read("lowest", "Ballot", s.Lowest.At(i2), x.read("i", "Inst", i2)))
 										}
+										x.require(x.read("forgotten", "", s.Forgotten.At(b2).At(i2), x.read("b", "Ballot", b2), x.read("i", "Inst", i2)), "be", operand{value: true})
 									}
 									x.premise(func() {
 										if s.Vote.At(a2).At(b2).At(i2) {
@@ -3484,15 +3999,60 @@ var Invariants = []Property{
 		},
 	},
 	{
+		Name:      "I_VoteEpoch",
+		Doc:       "Only voters vote, and they do not return to an epoch before that of a vote.",
+		Variables: []string{"epoch", "diskEpoch", "ballotEpoch", "unsyncedVote", "vote", "voters"},
+		Holds: func(s *State, f *Focus) bool {
+			return s.nodes.all(f.Node, func(a1 Node) bool {
+				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
+					return allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i1 Inst) bool {
+						return (!(s.Vote.At(a1).At(b1).At(i1) || s.UnsyncedVote.At(a1).At(b1).At(i1)) || ((s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(b1)), a1) != 0) && (s.BallotEpoch.At(b1) <= s.Epoch.At(a1)))) && (!s.Vote.At(a1).At(b1).At(i1) || (s.BallotEpoch.At(b1) <= s.DiskEpoch.At(a1)))
+					})
+				})
+			})
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = s.nodes.all(f.Node, func(a2 Node) bool {
+				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b2 Ballot) bool {
+					return allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i2 Inst) bool {
+						return ((!(s.Vote.At(a2).At(b2).At(i2) || s.UnsyncedVote.At(a2).At(b2).At(i2)) || ((s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(b2)), a2) != 0) && (s.BallotEpoch.At(b2) <= s.Epoch.At(a2)))) && (!s.Vote.At(a2).At(b2).At(i2) || (s.BallotEpoch.At(b2) <= s.DiskEpoch.At(a2)))) ||
+							func() bool {
+								if !(!(s.Vote.At(a2).At(b2).At(i2) || s.UnsyncedVote.At(a2).At(b2).At(i2)) || ((s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(b2)), a2) != 0) && (s.BallotEpoch.At(b2) <= s.Epoch.At(a2)))) {
+									if !(s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(b2)), a2) != 0) {
+										x.require(x.read("MemberOf", "Member", s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(b2)), a2), x.read("voters", "Value", s.Voters.At(s.BallotEpoch.At(b2)), x.read("ballotEpoch", "Inst", s.BallotEpoch.At(b2), x.read("b", "Ballot", b2))), x.read("a", "Node", a2)), "differ from", operand{sort: "", value: int64(0)})
+									} else {
+										x.require(x.read("ballotEpoch", "Inst", s.BallotEpoch.At(b2), x.read("b", "Ballot", b2)), "be at most", x.read("epoch", "Inst", s.Epoch.At(a2), x.read("a", "Node", a2)))
+									}
+									x.premise(func() {
+										if s.Vote.At(a2).At(b2).At(i2) {
+											x.require(x.read("vote", "", s.Vote.At(a2).At(b2).At(i2), x.read("a", "Node", a2), x.read("b", "Ballot", b2), x.read("i", "Inst", i2)), "be", operand{value: false})
+										} else {
+											x.require(x.read("unsyncedVote", "", s.UnsyncedVote.At(a2).At(b2).At(i2), x.read("a", "Node", a2), x.read("b", "Ballot", b2), x.read("i", "Inst", i2)), "be", operand{value: false})
+										}
+									})
+								} else {
+									x.require(x.read("ballotEpoch", "Inst", s.BallotEpoch.At(b2), x.read("b", "Ballot", b2)), "be at most", x.read("diskEpoch", "Inst", s.DiskEpoch.At(a2), x.read("a", "Node", a2)))
+									x.premise(func() {
+										x.require(x.read("vote", "", s.Vote.At(a2).At(b2).At(i2), x.read("a", "Node", a2), x.read("b", "Ballot", b2), x.read("i", "Inst", i2)), "be", operand{value: false})
+									})
+								}
+								return false
+							}()
+					})
+				})
+			})
+		},
+	},
+	{
 		Name:      "I_DurableVotes",
 		Doc:       "A node's disk accounts for the votes that it may have sent.",
-		Variables: []string{"diskBallot", "snapshot", "vote", "lowest"},
+		Variables: []string{"diskBallot", "snapshot", "vote", "forgotten", "lowest"},
 		Holds: func(s *State, f *Focus) bool {
 			return s.nodes.all(f.Node, func(a1 Node) bool {
 				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
 					return allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i1 Inst) bool {
 						return !s.Vote.At(a1).At(b1).At(i1) ||
-							((i1 <= s.Snapshot.At(a1)) || ((s.DiskBallot.At(a1).At(i1) >= b1) || ((s.Lowest.At(i1) != 0) && (s.DiskBallot.At(a1).At(i1) >= s.Lowest.At(i1)))))
+							((i1 <= s.Snapshot.At(a1)) || (((s.DiskBallot.At(a1).At(i1) >= b1) || ((s.Lowest.At(i1) != 0) && (s.DiskBallot.At(a1).At(i1) >= s.Lowest.At(i1)))) || s.Forgotten.At(b1).At(i1)))
 					})
 				})
 			})
@@ -3502,7 +4062,7 @@ var Invariants = []Property{
 				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b2 Ballot) bool {
 					return allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i2 Inst) bool {
 						return !s.Vote.At(a2).At(b2).At(i2) ||
-							(((i2 <= s.Snapshot.At(a2)) || ((s.DiskBallot.At(a2).At(i2) >= b2) || ((s.Lowest.At(i2) != 0) && (s.DiskBallot.At(a2).At(i2) >= s.Lowest.At(i2))))) ||
+							(((i2 <= s.Snapshot.At(a2)) || (((s.DiskBallot.At(a2).At(i2) >= b2) || ((s.Lowest.At(i2) != 0) && (s.DiskBallot.At(a2).At(i2) >= s.Lowest.At(i2)))) || s.Forgotten.At(b2).At(i2))) ||
 								func() bool {
 									x.require(x.read("i", "Inst", i2), "be at most", x.read("snapshot", "Inst", s.Snapshot.At(a2), x.read("a", "Node", a2)))
 									x.require(x.read("diskBallot", "Ballot", s.DiskBallot.At(a2).At(i2), x.read("a", "Node", a2), x.read("i", "Inst", i2)), "be at least", x.read("b", "Ballot", b2))
@@ -3511,6 +4071,7 @@ var Invariants = []Property{
 									} else {
 										x.require(x.read("diskBallot", "Ballot", s.DiskBallot.At(a2).At(i2), x.read("a", "Node", a2), x.read("i", "Inst", i2)), "be at least", x.read("lowest", "Ballot", s.Lowest.At(i2), x.read("i", "Inst", i2)))
 									}
+									x.require(x.read("forgotten", "", s.Forgotten.At(b2).At(i2), x.read("b", "Ballot", b2), x.read("i", "Inst", i2)), "be", operand{value: true})
 									x.premise(func() {
 										x.require(x.read("vote", "", s.Vote.At(a2).At(b2).At(i2), x.read("a", "Node", a2), x.read("b", "Ballot", b2), x.read("i", "Inst", i2)), "be", operand{value: false})
 									})
@@ -3524,7 +4085,7 @@ var Invariants = []Property{
 	{
 		Name:      "I_Reports",
 		Doc:       "A promise accounts for the node's votes in all lower ballots.",
-		Variables: []string{"promiseMade", "reportedCommit", "reportedBallot", "vote", "lowest"},
+		Variables: []string{"promiseMade", "reportedCommit", "reportedBallot", "vote", "forgotten", "lowest"},
 		Holds: func(s *State, f *Focus) bool {
 			return s.nodes.all(f.Node, func(a1 Node) bool {
 				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
@@ -3533,7 +4094,7 @@ var Invariants = []Property{
 							return !(c1 < b1) ||
 								allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i1 Inst) bool {
 									return !s.Vote.At(a1).At(c1).At(i1) ||
-										((i1 <= s.ReportedCommit.At(a1).At(b1)) || ((s.ReportedBallot.At(a1).At(b1).At(i1) >= c1) || ((s.Lowest.At(i1) != 0) && (s.ReportedBallot.At(a1).At(b1).At(i1) >= s.Lowest.At(i1)))))
+										((i1 <= s.ReportedCommit.At(a1).At(b1)) || (((s.ReportedBallot.At(a1).At(b1).At(i1) >= c1) || ((s.Lowest.At(i1) != 0) && (s.ReportedBallot.At(a1).At(b1).At(i1) >= s.Lowest.At(i1)))) || s.Forgotten.At(c1).At(i1)))
 								})
 						})
 				})
@@ -3547,7 +4108,7 @@ var Invariants = []Property{
 							return !(c2 < b2) ||
 								allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i2 Inst) bool {
 									return !s.Vote.At(a2).At(c2).At(i2) ||
-										(((i2 <= s.ReportedCommit.At(a2).At(b2)) || ((s.ReportedBallot.At(a2).At(b2).At(i2) >= c2) || ((s.Lowest.At(i2) != 0) && (s.ReportedBallot.At(a2).At(b2).At(i2) >= s.Lowest.At(i2))))) ||
+										(((i2 <= s.ReportedCommit.At(a2).At(b2)) || (((s.ReportedBallot.At(a2).At(b2).At(i2) >= c2) || ((s.Lowest.At(i2) != 0) && (s.ReportedBallot.At(a2).At(b2).At(i2) >= s.Lowest.At(i2)))) || s.Forgotten.At(c2).At(i2))) ||
 											func() bool {
 												x.require(x.read("i", "Inst", i2), "be at most", x.read("reportedCommit", "Inst", s.ReportedCommit.At(a2).At(b2), x.read("a", "Node", a2), x.read("b", "Ballot", b2)))
 												x.require(x.read("reportedBallot", "Ballot", s.ReportedBallot.At(a2).At(b2).At(i2), x.read("a", "Node", a2), x.read("b", "Ballot", b2), x.read("i", "Inst", i2)), "be at least", x.read("c", "Ballot", c2))
@@ -3556,6 +4117,7 @@ var Invariants = []Property{
 												} else {
 													x.require(x.read("reportedBallot", "Ballot", s.ReportedBallot.At(a2).At(b2).At(i2), x.read("a", "Node", a2), x.read("b", "Ballot", b2), x.read("i", "Inst", i2)), "be at least", x.read("lowest", "Ballot", s.Lowest.At(i2), x.read("i", "Inst", i2)))
 												}
+												x.require(x.read("forgotten", "", s.Forgotten.At(c2).At(i2), x.read("c", "Ballot", c2), x.read("i", "Inst", i2)), "be", operand{value: true})
 												x.premise(func() {
 													x.require(x.read("promiseMade", "", s.PromiseMade.At(a2).At(b2), x.read("a", "Node", a2), x.read("b", "Ballot", b2)), "be", operand{value: false})
 													x.require(x.read("c", "Ballot", c2), "be at least", x.read("b", "Ballot", b2))
@@ -3572,7 +4134,7 @@ var Invariants = []Property{
 	{
 		Name:      "I_UnsyncedReports",
 		Doc:       "The same holds for the votes that the node has not synced.",
-		Variables: []string{"promiseMade", "reportedCommit", "reportedBallot", "unsyncedVote", "lowest"},
+		Variables: []string{"promiseMade", "reportedCommit", "reportedBallot", "unsyncedVote", "forgotten", "lowest"},
 		Holds: func(s *State, f *Focus) bool {
 			return s.nodes.all(f.Node, func(a1 Node) bool {
 				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
@@ -3581,7 +4143,7 @@ var Invariants = []Property{
 							return !(c1 < b1) ||
 								allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i1 Inst) bool {
 									return !s.UnsyncedVote.At(a1).At(c1).At(i1) ||
-										((i1 <= s.ReportedCommit.At(a1).At(b1)) || ((s.ReportedBallot.At(a1).At(b1).At(i1) >= c1) || ((s.Lowest.At(i1) != 0) && (s.ReportedBallot.At(a1).At(b1).At(i1) >= s.Lowest.At(i1)))))
+										((i1 <= s.ReportedCommit.At(a1).At(b1)) || (((s.ReportedBallot.At(a1).At(b1).At(i1) >= c1) || ((s.Lowest.At(i1) != 0) && (s.ReportedBallot.At(a1).At(b1).At(i1) >= s.Lowest.At(i1)))) || s.Forgotten.At(c1).At(i1)))
 								})
 						})
 				})
@@ -3595,7 +4157,7 @@ var Invariants = []Property{
 							return !(c2 < b2) ||
 								allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i2 Inst) bool {
 									return !s.UnsyncedVote.At(a2).At(c2).At(i2) ||
-										(((i2 <= s.ReportedCommit.At(a2).At(b2)) || ((s.ReportedBallot.At(a2).At(b2).At(i2) >= c2) || ((s.Lowest.At(i2) != 0) && (s.ReportedBallot.At(a2).At(b2).At(i2) >= s.Lowest.At(i2))))) ||
+										(((i2 <= s.ReportedCommit.At(a2).At(b2)) || (((s.ReportedBallot.At(a2).At(b2).At(i2) >= c2) || ((s.Lowest.At(i2) != 0) && (s.ReportedBallot.At(a2).At(b2).At(i2) >= s.Lowest.At(i2)))) || s.Forgotten.At(c2).At(i2))) ||
 											func() bool {
 												x.require(x.read("i", "Inst", i2), "be at most", x.read("reportedCommit", "Inst", s.ReportedCommit.At(a2).At(b2), x.read("a", "Node", a2), x.read("b", "Ballot", b2)))
 												x.require(x.read("reportedBallot", "Ballot", s.ReportedBallot.At(a2).At(b2).At(i2), x.read("a", "Node", a2), x.read("b", "Ballot", b2), x.read("i", "Inst", i2)), "be at least", x.read("c", "Ballot", c2))
@@ -3604,6 +4166,7 @@ var Invariants = []Property{
 												} else {
 													x.require(x.read("reportedBallot", "Ballot", s.ReportedBallot.At(a2).At(b2).At(i2), x.read("a", "Node", a2), x.read("b", "Ballot", b2), x.read("i", "Inst", i2)), "be at least", x.read("lowest", "Ballot", s.Lowest.At(i2), x.read("i", "Inst", i2)))
 												}
+												x.require(x.read("forgotten", "", s.Forgotten.At(c2).At(i2), x.read("c", "Ballot", c2), x.read("i", "Inst", i2)), "be", operand{value: true})
 												x.premise(func() {
 													x.require(x.read("promiseMade", "", s.PromiseMade.At(a2).At(b2), x.read("a", "Node", a2), x.read("b", "Ballot", b2)), "be", operand{value: false})
 													x.require(x.read("c", "Ballot", c2), "be at least", x.read("b", "Ballot", b2))
@@ -3646,6 +4209,160 @@ var Invariants = []Property{
 								}())
 					})
 				})
+			})
+		},
+	},
+	{
+		Name:      "I_Forgotten",
+		Doc:       "A proposal for which a vote was forgotten can never be chosen.",
+		Variables: []string{"diskPromise", "ballotEpoch", "proposal", "unsyncedVote", "vote", "forgotten", "voters"},
+		Holds: func(s *State, f *Focus) bool {
+			return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(c1 Ballot) bool {
+				return allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i1 Inst) bool {
+					return !s.Forgotten.At(c1).At(i1) ||
+						((s.Proposal.At(c1).At(i1) != 0) && allOf(s.Constants.Quorums(s.Voters.At(s.BallotEpoch.At(c1))), func(q1 NodeSet) bool {
+							return !q1.all(nil, func(a1 Node) bool {
+								return !((s.DiskPromise.At(a1) > c1) && !(s.Vote.At(a1).At(c1).At(i1) || s.UnsyncedVote.At(a1).At(c1).At(i1)))
+							})
+						}))
+				})
+			})
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(c2 Ballot) bool {
+				return allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i2 Inst) bool {
+					return !s.Forgotten.At(c2).At(i2) ||
+						(((s.Proposal.At(c2).At(i2) != 0) && allOf(s.Constants.Quorums(s.Voters.At(s.BallotEpoch.At(c2))), func(q2 NodeSet) bool {
+							return !q2.all(nil, func(a2 Node) bool {
+								return !((s.DiskPromise.At(a2) > c2) && !(s.Vote.At(a2).At(c2).At(i2) || s.UnsyncedVote.At(a2).At(c2).At(i2)))
+							})
+						})) ||
+							func() bool {
+								if !(s.Proposal.At(c2).At(i2) != 0) {
+									x.require(x.read("proposal", "Value", s.Proposal.At(c2).At(i2), x.read("c", "Ballot", c2), x.read("i", "Inst", i2)), "differ from", operand{sort: "", value: int64(0)})
+								} else {
+									_ = allOf(s.Constants.Quorums(s.Voters.At(s.BallotEpoch.At(c2))), func(q3 NodeSet) bool {
+										return !q3.all(nil, func(a3 Node) bool {
+											return !((s.DiskPromise.At(a3) > c2) && !(s.Vote.At(a3).At(c2).At(i2) || s.UnsyncedVote.At(a3).At(c2).At(i2)))
+										}) ||
+											func() bool {
+												q3.all(nil, func(a4 Node) bool {
+													return func() bool {
+														if !(s.DiskPromise.At(a4) > c2) {
+															x.require(x.read("diskPromise", "Ballot", s.DiskPromise.At(a4), x.read("a", "Node", a4)), "be above", x.read("c", "Ballot", c2))
+														} else {
+															if s.Vote.At(a4).At(c2).At(i2) {
+																x.require(x.read("vote", "", s.Vote.At(a4).At(c2).At(i2), x.read("a", "Node", a4), x.read("c", "Ballot", c2), x.read("i", "Inst", i2)), "be", operand{value: false})
+															} else {
+																x.require(x.read("unsyncedVote", "", s.UnsyncedVote.At(a4).At(c2).At(i2), x.read("a", "Node", a4), x.read("c", "Ballot", c2), x.read("i", "Inst", i2)), "be", operand{value: false})
+															}
+														}
+														return true
+													}()
+												})
+												return false
+											}()
+									})
+								}
+								x.premise(func() {
+									x.require(x.read("forgotten", "", s.Forgotten.At(c2).At(i2), x.read("c", "Ballot", c2), x.read("i", "Inst", i2)), "be", operand{value: false})
+								})
+								return false
+							}())
+				})
+			})
+		},
+	},
+	{
+		Name:      "I_Remembered",
+		Doc:       "No vote in the ballot that has committed an instance is forgotten.",
+		Variables: []string{"forgotten", "decided", "lowest"},
+		Holds: func(s *State, f *Focus) bool {
+			return allBetween(f.Inst, 0+1, s.Decided, func(i1 Inst) bool {
+				return !((i1 > 0) && (i1 <= s.Decided)) ||
+					!s.Forgotten.At(s.Lowest.At(i1)).At(i1)
+			})
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = allBetween(f.Inst, 0+1, s.Decided, func(i2 Inst) bool {
+				return !((i2 > 0) && (i2 <= s.Decided)) ||
+					(!s.Forgotten.At(s.Lowest.At(i2)).At(i2) ||
+						func() bool {
+							x.require(x.read("forgotten", "", s.Forgotten.At(s.Lowest.At(i2)).At(i2), x.read("lowest", "Ballot", s.Lowest.At(i2), x.read("i", "Inst", i2)), x.read("i", "Inst", i2)), "be", operand{value: false})
+							x.premise(func() {
+								x.require(x.read("i", "Inst", i2), "be at most", operand{sort: "", value: int64(0)})
+								x.require(x.read("i", "Inst", i2), "be above", x.read("decided", "Inst", s.Decided))
+							})
+							return false
+						}())
+			})
+		},
+	},
+	{
+		Name:      "I_AfterBarrier",
+		Doc:       "No lower ballot can choose an instance after the barrier of an elected one.",
+		Variables: []string{"barrier", "diskPromise", "ballotEpoch", "elected", "unsyncedVote", "vote", "forgotten", "voters"},
+		Holds: func(s *State, f *Focus) bool {
+			return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
+				return !s.Elected.At(b1) ||
+					allMentioned(s.mentionedBallot, f.Ballot, noLow, b1-1, func(c1 Ballot) bool {
+						return !(c1 < b1) ||
+							allMentioned(s.mentionedInst, f.Inst, s.Barrier.At(b1)+1, noHigh, func(i1 Inst) bool {
+								return !((i1 > s.Barrier.At(b1)) && !s.Forgotten.At(c1).At(i1)) ||
+									allOf(s.Constants.Quorums(s.Voters.At(s.BallotEpoch.At(b1))), func(q1 NodeSet) bool {
+										return !q1.all(nil, func(a1 Node) bool {
+											return !((s.DiskPromise.At(a1) > c1) && !(s.Vote.At(a1).At(c1).At(i1) || s.UnsyncedVote.At(a1).At(c1).At(i1)))
+										})
+									})
+							})
+					})
+			})
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b2 Ballot) bool {
+				return !s.Elected.At(b2) ||
+					allMentioned(s.mentionedBallot, f.Ballot, noLow, b2-1, func(c2 Ballot) bool {
+						return !(c2 < b2) ||
+							allMentioned(s.mentionedInst, f.Inst, s.Barrier.At(b2)+1, noHigh, func(i2 Inst) bool {
+								return !((i2 > s.Barrier.At(b2)) && !s.Forgotten.At(c2).At(i2)) ||
+									(allOf(s.Constants.Quorums(s.Voters.At(s.BallotEpoch.At(b2))), func(q2 NodeSet) bool {
+										return !q2.all(nil, func(a2 Node) bool {
+											return !((s.DiskPromise.At(a2) > c2) && !(s.Vote.At(a2).At(c2).At(i2) || s.UnsyncedVote.At(a2).At(c2).At(i2)))
+										})
+									}) ||
+										func() bool {
+											_ = allOf(s.Constants.Quorums(s.Voters.At(s.BallotEpoch.At(b2))), func(q3 NodeSet) bool {
+												return !q3.all(nil, func(a3 Node) bool {
+													return !((s.DiskPromise.At(a3) > c2) && !(s.Vote.At(a3).At(c2).At(i2) || s.UnsyncedVote.At(a3).At(c2).At(i2)))
+												}) ||
+													func() bool {
+														q3.all(nil, func(a4 Node) bool {
+															return func() bool {
+																if !(s.DiskPromise.At(a4) > c2) {
+																	x.require(x.read("diskPromise", "Ballot", s.DiskPromise.At(a4), x.read("a", "Node", a4)), "be above", x.read("c", "Ballot", c2))
+																} else {
+																	if s.Vote.At(a4).At(c2).At(i2) {
+																		x.require(x.read("vote", "", s.Vote.At(a4).At(c2).At(i2), x.read("a", "Node", a4), x.read("c", "Ballot", c2), x.read("i", "Inst", i2)), "be", operand{value: false})
+																	} else {
+																		x.require(x.read("unsyncedVote", "", s.UnsyncedVote.At(a4).At(c2).At(i2), x.read("a", "Node", a4), x.read("c", "Ballot", c2), x.read("i", "Inst", i2)), "be", operand{value: false})
+																	}
+																}
+																return true
+															}()
+														})
+														return false
+													}()
+											})
+											x.premise(func() {
+												x.require(x.read("elected", "", s.Elected.At(b2), x.read("b", "Ballot", b2)), "be", operand{value: false})
+												x.require(x.read("c", "Ballot", c2), "be at least", x.read("b", "Ballot", b2))
+												x.require(x.read("i", "Inst", i2), "be at most", x.read("barrier", "Inst", s.Barrier.At(b2), x.read("b", "Ballot", b2)))
+												x.require(x.read("forgotten", "", s.Forgotten.At(c2).At(i2), x.read("c", "Ballot", c2), x.read("i", "Inst", i2)), "be", operand{value: true})
+											})
+											return false
+										}())
+							})
+					})
 			})
 		},
 	},
@@ -4152,8 +4869,8 @@ var Invariants = []Property{
 				return !s.Master.At(n1) ||
 					allOf(s.Constants.Quorums(s.Voters.At(s.Epoch.At(n1))), func(q1 NodeSet) bool {
 						return !q1.all(nil, func(a1 Node) bool {
-							return !(s.Electors.At(s.Promised.At(n1)).At(a1) && allMentioned(s.mentionedInst, nil, s.Barrier.At(n1)+1, noHigh, func(i1 Inst) bool {
-								return !(i1 > s.Barrier.At(n1)) ||
+							return !(s.Electors.At(s.Promised.At(n1)).At(a1) && allMentioned(s.mentionedInst, nil, s.Barrier.At(s.Promised.At(n1))+1, noHigh, func(i1 Inst) bool {
+								return !(i1 > s.Barrier.At(s.Promised.At(n1))) ||
 									(s.ReportedBallot.At(a1).At(s.Promised.At(n1)).At(i1) == 0)
 							}))
 						})
@@ -4165,8 +4882,8 @@ var Invariants = []Property{
 				return !s.Master.At(n2) ||
 					(allOf(s.Constants.Quorums(s.Voters.At(s.Epoch.At(n2))), func(q2 NodeSet) bool {
 						return !q2.all(nil, func(a2 Node) bool {
-							return !(s.Electors.At(s.Promised.At(n2)).At(a2) && allMentioned(s.mentionedInst, nil, s.Barrier.At(n2)+1, noHigh, func(i2 Inst) bool {
-								return !(i2 > s.Barrier.At(n2)) ||
+							return !(s.Electors.At(s.Promised.At(n2)).At(a2) && allMentioned(s.mentionedInst, nil, s.Barrier.At(s.Promised.At(n2))+1, noHigh, func(i2 Inst) bool {
+								return !(i2 > s.Barrier.At(s.Promised.At(n2))) ||
 									(s.ReportedBallot.At(a2).At(s.Promised.At(n2)).At(i2) == 0)
 							}))
 						})
@@ -4174,8 +4891,8 @@ var Invariants = []Property{
 						func() bool {
 							_ = allOf(s.Constants.Quorums(s.Voters.At(s.Epoch.At(n2))), func(q3 NodeSet) bool {
 								return !q3.all(nil, func(a3 Node) bool {
-									return !(s.Electors.At(s.Promised.At(n2)).At(a3) && allMentioned(s.mentionedInst, nil, s.Barrier.At(n2)+1, noHigh, func(i3 Inst) bool {
-										return !(i3 > s.Barrier.At(n2)) ||
+									return !(s.Electors.At(s.Promised.At(n2)).At(a3) && allMentioned(s.mentionedInst, nil, s.Barrier.At(s.Promised.At(n2))+1, noHigh, func(i3 Inst) bool {
+										return !(i3 > s.Barrier.At(s.Promised.At(n2))) ||
 											(s.ReportedBallot.At(a3).At(s.Promised.At(n2)).At(i3) == 0)
 									}))
 								}) ||
@@ -4185,13 +4902,13 @@ var Invariants = []Property{
 												if !s.Electors.At(s.Promised.At(n2)).At(a4) {
 													x.require(x.read("electors", "", s.Electors.At(s.Promised.At(n2)).At(a4), x.read("promised", "Ballot", s.Promised.At(n2), x.read("n", "Node", n2)), x.read("a", "Node", a4)), "be", operand{value: true})
 												} else {
-													_ = allMentioned(s.mentionedInst, nil, s.Barrier.At(n2)+1, noHigh, func(i4 Inst) bool {
-														return !(i4 > s.Barrier.At(n2)) ||
+													_ = allMentioned(s.mentionedInst, nil, s.Barrier.At(s.Promised.At(n2))+1, noHigh, func(i4 Inst) bool {
+														return !(i4 > s.Barrier.At(s.Promised.At(n2))) ||
 															((s.ReportedBallot.At(a4).At(s.Promised.At(n2)).At(i4) == 0) ||
 																func() bool {
 																	x.require(x.read("reportedBallot", "Ballot", s.ReportedBallot.At(a4).At(s.Promised.At(n2)).At(i4), x.read("a", "Node", a4), x.read("promised", "Ballot", s.Promised.At(n2), x.read("n", "Node", n2)), x.read("i", "Inst", i4)), "be", operand{sort: "", value: int64(0)})
 																	x.premise(func() {
-																		x.require(x.read("i", "Inst", i4), "be at most", x.read("barrier", "Inst", s.Barrier.At(n2), x.read("n", "Node", n2)))
+																		x.require(x.read("i", "Inst", i4), "be at most", x.read("barrier", "Inst", s.Barrier.At(s.Promised.At(n2)), x.read("promised", "Ballot", s.Promised.At(n2), x.read("n", "Node", n2))))
 																	})
 																	return false
 																}())
@@ -4218,8 +4935,8 @@ var Invariants = []Property{
 		Holds: func(s *State, f *Focus) bool {
 			return s.nodes.all(f.Node, func(n1 Node) bool {
 				return !s.Master.At(n1) ||
-					allMentioned(s.mentionedInst, f.Inst, max(s.Commit.At(n1)+1, s.Barrier.At(n1)+1, s.Epoch.At(n1)), noHigh, func(i1 Inst) bool {
-						return !((i1 > s.Commit.At(n1)) && (i1 > s.Barrier.At(n1)) && (s.Epoch.At(n1) <= i1) && ((s.EpochEnd.At(s.Epoch.At(n1)) == 0) || (i1 < s.EpochEnd.At(s.Epoch.At(n1))))) ||
+					allMentioned(s.mentionedInst, f.Inst, max(s.Commit.At(n1)+1, s.Barrier.At(s.Promised.At(n1))+1, s.Epoch.At(n1)), noHigh, func(i1 Inst) bool {
+						return !((i1 > s.Commit.At(n1)) && (i1 > s.Barrier.At(s.Promised.At(n1))) && (s.Epoch.At(n1) <= i1) && ((s.EpochEnd.At(s.Epoch.At(n1)) == 0) || (i1 < s.EpochEnd.At(s.Epoch.At(n1))))) ||
 							((s.Lowest.At(i1) == 0) || (s.Lowest.At(i1) > s.Promised.At(n1)))
 					})
 			})
@@ -4227,8 +4944,8 @@ var Invariants = []Property{
 		Explain: func(s *State, f *Focus, x *Explanation) {
 			_ = s.nodes.all(f.Node, func(n2 Node) bool {
 				return !s.Master.At(n2) ||
-					allMentioned(s.mentionedInst, f.Inst, max(s.Commit.At(n2)+1, s.Barrier.At(n2)+1, s.Epoch.At(n2)), noHigh, func(i2 Inst) bool {
-						return !((i2 > s.Commit.At(n2)) && (i2 > s.Barrier.At(n2)) && (s.Epoch.At(n2) <= i2) && ((s.EpochEnd.At(s.Epoch.At(n2)) == 0) || (i2 < s.EpochEnd.At(s.Epoch.At(n2))))) ||
+					allMentioned(s.mentionedInst, f.Inst, max(s.Commit.At(n2)+1, s.Barrier.At(s.Promised.At(n2))+1, s.Epoch.At(n2)), noHigh, func(i2 Inst) bool {
+						return !((i2 > s.Commit.At(n2)) && (i2 > s.Barrier.At(s.Promised.At(n2))) && (s.Epoch.At(n2) <= i2) && ((s.EpochEnd.At(s.Epoch.At(n2)) == 0) || (i2 < s.EpochEnd.At(s.Epoch.At(n2))))) ||
 							(((s.Lowest.At(i2) == 0) || (s.Lowest.At(i2) > s.Promised.At(n2))) ||
 								func() bool {
 									x.require(x.read("lowest", "Ballot", s.Lowest.At(i2), x.read("i", "Inst", i2)), "be", operand{sort: "", value: int64(0)})
@@ -4236,7 +4953,7 @@ var Invariants = []Property{
 									x.premise(func() {
 										x.require(x.read("master", "", s.Master.At(n2), x.read("n", "Node", n2)), "be", operand{value: false})
 										x.require(x.read("i", "Inst", i2), "be at most", x.read("commit", "Inst", s.Commit.At(n2), x.read("n", "Node", n2)))
-										x.require(x.read("i", "Inst", i2), "be at most", x.read("barrier", "Inst", s.Barrier.At(n2), x.read("n", "Node", n2)))
+										x.require(x.read("i", "Inst", i2), "be at most", x.read("barrier", "Inst", s.Barrier.At(s.Promised.At(n2)), x.read("promised", "Ballot", s.Promised.At(n2), x.read("n", "Node", n2))))
 										x.require(x.read("epoch", "Inst", s.Epoch.At(n2), x.read("n", "Node", n2)), "be above", x.read("i", "Inst", i2))
 										if s.EpochEnd.At(s.Epoch.At(n2)) == 0 {
 											x.require(x.read("epochEnd", "Inst", s.EpochEnd.At(s.Epoch.At(n2)), x.read("epoch", "Inst", s.Epoch.At(n2), x.read("n", "Node", n2))), "differ from", operand{sort: "", value: int64(0)})
@@ -4307,23 +5024,32 @@ var Invariants = []Property{
 	},
 	{
 		Name:      "I_Grants",
-		Doc:       "Only requests that were sent are granted.",
-		Variables: []string{"requested", "unsentGrant", "sentGrant"},
+		Doc:       "Only requests that were sent are granted, and only by voters.",
+		Variables: []string{"ballotEpoch", "requested", "unsentGrant", "sentGrant", "voters"},
 		Holds: func(s *State, f *Focus) bool {
 			return s.nodes.all(f.Node, func(a1 Node) bool {
 				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
-					return max(s.UnsentGrant.At(a1).At(b1), s.SentGrant.At(a1).At(b1)) <= s.Requested.At(b1)
+					return !(max(s.UnsentGrant.At(a1).At(b1), s.SentGrant.At(a1).At(b1)) > 0) ||
+						((max(s.UnsentGrant.At(a1).At(b1), s.SentGrant.At(a1).At(b1)) <= s.Requested.At(b1)) && (s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(b1)), a1) != 0))
 				})
 			})
 		},
 		Explain: func(s *State, f *Focus, x *Explanation) {
 			_ = s.nodes.all(f.Node, func(a2 Node) bool {
 				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b2 Ballot) bool {
-					return (max(s.UnsentGrant.At(a2).At(b2), s.SentGrant.At(a2).At(b2)) <= s.Requested.At(b2)) ||
-						func() bool {
-							x.require(operand{sort: "Time", value: Time(max(s.UnsentGrant.At(a2).At(b2), s.SentGrant.At(a2).At(b2)))}, "be at most", x.read("requested", "Time", s.Requested.At(b2), x.read("b", "Ballot", b2)))
-							return false
-						}()
+					return !(max(s.UnsentGrant.At(a2).At(b2), s.SentGrant.At(a2).At(b2)) > 0) ||
+						(((max(s.UnsentGrant.At(a2).At(b2), s.SentGrant.At(a2).At(b2)) <= s.Requested.At(b2)) && (s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(b2)), a2) != 0)) ||
+							func() bool {
+								if !(max(s.UnsentGrant.At(a2).At(b2), s.SentGrant.At(a2).At(b2)) <= s.Requested.At(b2)) {
+									x.require(operand{sort: "Time", value: Time(max(s.UnsentGrant.At(a2).At(b2), s.SentGrant.At(a2).At(b2)))}, "be at most", x.read("requested", "Time", s.Requested.At(b2), x.read("b", "Ballot", b2)))
+								} else {
+									x.require(x.read("MemberOf", "Member", s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(b2)), a2), x.read("voters", "Value", s.Voters.At(s.BallotEpoch.At(b2)), x.read("ballotEpoch", "Inst", s.BallotEpoch.At(b2), x.read("b", "Ballot", b2))), x.read("a", "Node", a2)), "differ from", operand{sort: "", value: int64(0)})
+								}
+								x.premise(func() {
+									x.require(operand{sort: "Time", value: Time(max(s.UnsentGrant.At(a2).At(b2), s.SentGrant.At(a2).At(b2)))}, "be at most", operand{sort: "", value: int64(0)})
+								})
+								return false
+							}())
 				})
 			})
 		},
@@ -4333,29 +5059,34 @@ var Invariants = []Property{
 		Doc:       "A ballot is released only after its owner has left it.",
 		Variables: []string{"promised", "master", "elected", "released"},
 		Holds: func(s *State, f *Focus) bool {
-			return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
-				return !s.Released.At(b1) ||
-					(s.Elected.At(b1) && (!s.Master.At(s.Constants.Owner(b1)) || (s.Promised.At(s.Constants.Owner(b1)) > b1)))
+			return s.nodes.all(f.Node, func(n1 Node) bool {
+				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
+					return !s.Released.At(b1) ||
+						(s.Elected.At(b1) && (!(s.Master.At(n1) && (s.Constants.Owner(s.Promised.At(n1)) == s.Constants.Owner(b1))) || (s.Promised.At(n1) > b1)))
+				})
 			})
 		},
 		Explain: func(s *State, f *Focus, x *Explanation) {
-			_ = allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b2 Ballot) bool {
-				return !s.Released.At(b2) ||
-					((s.Elected.At(b2) && (!s.Master.At(s.Constants.Owner(b2)) || (s.Promised.At(s.Constants.Owner(b2)) > b2))) ||
-						func() bool {
-							if !s.Elected.At(b2) {
-								x.require(x.read("elected", "", s.Elected.At(b2), x.read("b", "Ballot", b2)), "be", operand{value: true})
-							} else {
-								x.require(x.read("promised", "Ballot", s.Promised.At(s.Constants.Owner(b2)), x.read("Owner", "Node", s.Constants.Owner(b2), x.read("b", "Ballot", b2))), "be above", x.read("b", "Ballot", b2))
+			_ = s.nodes.all(f.Node, func(n2 Node) bool {
+				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b2 Ballot) bool {
+					return !s.Released.At(b2) ||
+						((s.Elected.At(b2) && (!(s.Master.At(n2) && (s.Constants.Owner(s.Promised.At(n2)) == s.Constants.Owner(b2))) || (s.Promised.At(n2) > b2))) ||
+							func() bool {
+								if !s.Elected.At(b2) {
+									x.require(x.read("elected", "", s.Elected.At(b2), x.read("b", "Ballot", b2)), "be", operand{value: true})
+								} else {
+									x.require(x.read("promised", "Ballot", s.Promised.At(n2), x.read("n", "Node", n2)), "be above", x.read("b", "Ballot", b2))
+									x.premise(func() {
+										x.require(x.read("master", "", s.Master.At(n2), x.read("n", "Node", n2)), "be", operand{value: false})
+										x.require(x.read("Owner", "Member", s.Constants.Owner(s.Promised.At(n2)), x.read("promised", "Ballot", s.Promised.At(n2), x.read("n", "Node", n2))), "differ from", x.read("Owner", "Member", s.Constants.Owner(b2), x.read("b", "Ballot", b2)))
+									})
+								}
 								x.premise(func() {
-									x.require(x.read("master", "", s.Master.At(s.Constants.Owner(b2)), x.read("Owner", "Node", s.Constants.Owner(b2), x.read("b", "Ballot", b2))), "be", operand{value: false})
+									x.require(x.read("released", "", s.Released.At(b2), x.read("b", "Ballot", b2)), "be", operand{value: false})
 								})
-							}
-							x.premise(func() {
-								x.require(x.read("released", "", s.Released.At(b2), x.read("b", "Ballot", b2)), "be", operand{value: false})
-							})
-							return false
-						}())
+								return false
+							}())
+				})
 			})
 		},
 	},
@@ -5155,6 +5886,104 @@ var Theorems = []Property{
 		},
 	},
 	{
+		Name:      "T_OneDisk",
+		Doc:       "A member ID never passes to another disk. A disk that returns after its removal may have had several IDs.",
+		Variables: []string{"lastEpoch", "epochEnd", "voters"},
+		Holds: func(s *State, f *Focus) bool {
+			return allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(e1 Inst) bool {
+				return !((e1 == s.LastEpoch) || (s.EpochEnd.At(e1) != 0)) ||
+					allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(f1 Inst) bool {
+						return !((f1 == s.LastEpoch) || (s.EpochEnd.At(f1) != 0)) ||
+							s.nodes.all(f.Node, func(a1 Node) bool {
+								return !(s.Constants.MemberOf(s.Voters.At(e1), a1) != 0) ||
+									s.nodes.all(f.Node, func(d1 Node) bool {
+										return !(s.Constants.MemberOf(s.Voters.At(e1), a1) == s.Constants.MemberOf(s.Voters.At(f1), d1)) ||
+											(a1 == d1)
+									})
+							})
+					})
+			})
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(e2 Inst) bool {
+				return !((e2 == s.LastEpoch) || (s.EpochEnd.At(e2) != 0)) ||
+					allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(f2 Inst) bool {
+						return !((f2 == s.LastEpoch) || (s.EpochEnd.At(f2) != 0)) ||
+							s.nodes.all(f.Node, func(a2 Node) bool {
+								return !(s.Constants.MemberOf(s.Voters.At(e2), a2) != 0) ||
+									s.nodes.all(f.Node, func(d2 Node) bool {
+										return !(s.Constants.MemberOf(s.Voters.At(e2), a2) == s.Constants.MemberOf(s.Voters.At(f2), d2)) ||
+											((a2 == d2) ||
+												func() bool {
+													x.require(x.read("a", "Node", a2), "be", x.read("d", "Node", d2))
+													x.premise(func() {
+														if e2 == s.LastEpoch {
+															x.require(x.read("e", "Inst", e2), "differ from", x.read("lastEpoch", "Inst", s.LastEpoch))
+														} else {
+															x.require(x.read("epochEnd", "Inst", s.EpochEnd.At(e2), x.read("e", "Inst", e2)), "be", operand{sort: "", value: int64(0)})
+														}
+														if f2 == s.LastEpoch {
+															x.require(x.read("f", "Inst", f2), "differ from", x.read("lastEpoch", "Inst", s.LastEpoch))
+														} else {
+															x.require(x.read("epochEnd", "Inst", s.EpochEnd.At(f2), x.read("f", "Inst", f2)), "be", operand{sort: "", value: int64(0)})
+														}
+														x.require(x.read("MemberOf", "Member", s.Constants.MemberOf(s.Voters.At(e2), a2), x.read("voters", "Value", s.Voters.At(e2), x.read("e", "Inst", e2)), x.read("a", "Node", a2)), "be", operand{sort: "", value: int64(0)})
+														x.require(x.read("MemberOf", "Member", s.Constants.MemberOf(s.Voters.At(e2), a2), x.read("voters", "Value", s.Voters.At(e2), x.read("e", "Inst", e2)), x.read("a", "Node", a2)), "differ from", x.read("MemberOf", "Member", s.Constants.MemberOf(s.Voters.At(f2), d2), x.read("voters", "Value", s.Voters.At(f2), x.read("f", "Inst", f2)), x.read("d", "Node", d2)))
+													})
+													return false
+												}())
+									})
+							})
+					})
+			})
+		},
+	},
+	{
+		Name:      "T_OnlyVotersVote",
+		Doc:       "A disk promises, votes and grants leases only in the ballots of an epoch that names it as a voter.",
+		Variables: []string{"promiseMade", "ballotEpoch", "vote", "sentGrant", "lastEpoch", "epochEnd", "voters"},
+		Holds: func(s *State, f *Focus) bool {
+			return s.nodes.all(f.Node, func(a1 Node) bool {
+				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
+					return allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i1 Inst) bool {
+						return !((s.PromiseMade.At(a1).At(b1) || s.Vote.At(a1).At(b1).At(i1)) || (s.SentGrant.At(a1).At(b1) > 0)) ||
+							(((s.BallotEpoch.At(b1) == s.LastEpoch) || (s.EpochEnd.At(s.BallotEpoch.At(b1)) != 0)) && (s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(b1)), a1) != 0))
+					})
+				})
+			})
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = s.nodes.all(f.Node, func(a2 Node) bool {
+				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b2 Ballot) bool {
+					return allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i2 Inst) bool {
+						return !((s.PromiseMade.At(a2).At(b2) || s.Vote.At(a2).At(b2).At(i2)) || (s.SentGrant.At(a2).At(b2) > 0)) ||
+							((((s.BallotEpoch.At(b2) == s.LastEpoch) || (s.EpochEnd.At(s.BallotEpoch.At(b2)) != 0)) && (s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(b2)), a2) != 0)) ||
+								func() bool {
+									if !((s.BallotEpoch.At(b2) == s.LastEpoch) || (s.EpochEnd.At(s.BallotEpoch.At(b2)) != 0)) {
+										x.require(x.read("ballotEpoch", "Inst", s.BallotEpoch.At(b2), x.read("b", "Ballot", b2)), "be", x.read("lastEpoch", "Inst", s.LastEpoch))
+										x.require(x.read("epochEnd", "Inst", s.EpochEnd.At(s.BallotEpoch.At(b2)), x.read("ballotEpoch", "Inst", s.BallotEpoch.At(b2), x.read("b", "Ballot", b2))), "differ from", operand{sort: "", value: int64(0)})
+									} else {
+										x.require(x.read("MemberOf", "Member", s.Constants.MemberOf(s.Voters.At(s.BallotEpoch.At(b2)), a2), x.read("voters", "Value", s.Voters.At(s.BallotEpoch.At(b2)), x.read("ballotEpoch", "Inst", s.BallotEpoch.At(b2), x.read("b", "Ballot", b2))), x.read("a", "Node", a2)), "differ from", operand{sort: "", value: int64(0)})
+									}
+									x.premise(func() {
+										if s.PromiseMade.At(a2).At(b2) || s.Vote.At(a2).At(b2).At(i2) {
+											if s.PromiseMade.At(a2).At(b2) {
+												x.require(x.read("promiseMade", "", s.PromiseMade.At(a2).At(b2), x.read("a", "Node", a2), x.read("b", "Ballot", b2)), "be", operand{value: false})
+											} else {
+												x.require(x.read("vote", "", s.Vote.At(a2).At(b2).At(i2), x.read("a", "Node", a2), x.read("b", "Ballot", b2), x.read("i", "Inst", i2)), "be", operand{value: false})
+											}
+										} else {
+											x.require(x.read("sentGrant", "Time", s.SentGrant.At(a2).At(b2), x.read("a", "Node", a2), x.read("b", "Ballot", b2)), "be at most", operand{sort: "", value: int64(0)})
+										}
+									})
+									return false
+								}())
+					})
+				})
+			})
+		},
+	},
+	{
 		Name:      "T_NoFalseConflict",
 		Doc:       "The comparisons of values in core/branch.go find no conflict, so a conflict proves a fault outside of this module, such as a rollback. A node compares a peer's chosen value with its own committed value, with its entry of at least the same ballot, and with its entry of a master that has committed the instance.",
 		Variables: []string{"accepted", "value", "commit", "announced", "sentEntry"},
@@ -5270,18 +6099,18 @@ var Theorems = []Property{
 	{
 		Name:      "T_OneReader",
 		Doc:       "While the clocks keep their bound, only the holder of the lease may serve reads locally.",
-		Variables: []string{"commit", "epoch", "master", "barrier", "clock", "drifted", "leaseEnd", "decided", "epochEnd"},
+		Variables: []string{"promised", "commit", "epoch", "master", "barrier", "clock", "drifted", "leaseEnd", "decided", "epochEnd"},
 		Holds: func(s *State, f *Focus) bool {
 			return s.Drifted ||
 				s.nodes.all(f.Node, func(n1 Node) bool {
-					return !(s.Master.At(n1) && (s.Commit.At(n1) >= s.Barrier.At(n1)) && (s.Epoch.At(n1) <= (s.Commit.At(n1) + 1)) && ((s.EpochEnd.At(s.Epoch.At(n1)) == 0) || ((s.Commit.At(n1) + 1) < s.EpochEnd.At(s.Epoch.At(n1)))) && (s.LeaseEnd.At(n1) > s.Clock.At(n1))) ||
+					return !(s.Master.At(n1) && (s.Commit.At(n1) >= s.Barrier.At(s.Promised.At(n1))) && (s.Epoch.At(n1) <= (s.Commit.At(n1) + 1)) && ((s.EpochEnd.At(s.Epoch.At(n1)) == 0) || ((s.Commit.At(n1) + 1) < s.EpochEnd.At(s.Epoch.At(n1)))) && (s.LeaseEnd.At(n1) > s.Clock.At(n1))) ||
 						(s.Master.At(n1) && (s.LeaseEnd.At(n1) > s.Clock.At(n1)) && !((s.EpochEnd.At(s.Epoch.At(n1)) != 0) && ((s.Decided + 1) >= s.EpochEnd.At(s.Epoch.At(n1)))))
 				})
 		},
 		Explain: func(s *State, f *Focus, x *Explanation) {
 			_ = s.Drifted ||
 				s.nodes.all(f.Node, func(n2 Node) bool {
-					return !(s.Master.At(n2) && (s.Commit.At(n2) >= s.Barrier.At(n2)) && (s.Epoch.At(n2) <= (s.Commit.At(n2) + 1)) && ((s.EpochEnd.At(s.Epoch.At(n2)) == 0) || ((s.Commit.At(n2) + 1) < s.EpochEnd.At(s.Epoch.At(n2)))) && (s.LeaseEnd.At(n2) > s.Clock.At(n2))) ||
+					return !(s.Master.At(n2) && (s.Commit.At(n2) >= s.Barrier.At(s.Promised.At(n2))) && (s.Epoch.At(n2) <= (s.Commit.At(n2) + 1)) && ((s.EpochEnd.At(s.Epoch.At(n2)) == 0) || ((s.Commit.At(n2) + 1) < s.EpochEnd.At(s.Epoch.At(n2)))) && (s.LeaseEnd.At(n2) > s.Clock.At(n2))) ||
 						((s.Master.At(n2) && (s.LeaseEnd.At(n2) > s.Clock.At(n2)) && !((s.EpochEnd.At(s.Epoch.At(n2)) != 0) && ((s.Decided + 1) >= s.EpochEnd.At(s.Epoch.At(n2))))) ||
 							func() bool {
 								if !(s.Master.At(n2) && (s.LeaseEnd.At(n2) > s.Clock.At(n2))) {
@@ -5297,7 +6126,7 @@ var Theorems = []Property{
 								x.premise(func() {
 									x.require(x.read("drifted", "", s.Drifted), "be", operand{value: true})
 									x.require(x.read("master", "", s.Master.At(n2), x.read("n", "Node", n2)), "be", operand{value: false})
-									x.require(x.read("commit", "Inst", s.Commit.At(n2), x.read("n", "Node", n2)), "be below", x.read("barrier", "Inst", s.Barrier.At(n2), x.read("n", "Node", n2)))
+									x.require(x.read("commit", "Inst", s.Commit.At(n2), x.read("n", "Node", n2)), "be below", x.read("barrier", "Inst", s.Barrier.At(s.Promised.At(n2)), x.read("promised", "Ballot", s.Promised.At(n2), x.read("n", "Node", n2))))
 									x.require(x.read("epoch", "Inst", s.Epoch.At(n2), x.read("n", "Node", n2)), "be above", x.combine(x.read("commit", "Inst", s.Commit.At(n2), x.read("n", "Node", n2)), "+", operand{sort: "", value: int64(1)}, s.Commit.At(n2)+1))
 									if s.EpochEnd.At(s.Epoch.At(n2)) == 0 {
 										x.require(x.read("epochEnd", "Inst", s.EpochEnd.At(s.Epoch.At(n2)), x.read("epoch", "Inst", s.Epoch.At(n2), x.read("n", "Node", n2))), "differ from", operand{sort: "", value: int64(0)})

@@ -4,8 +4,8 @@ import "strings"
 
 // Action is a step of the module with its arguments.
 type Action interface {
-	// Name returns the name of the action in the module.
-	Name() string
+	// Index returns the position of the action in ActionNames.
+	Index() int
 	// Check returns the first guard that is false in s, or nil if the step is enabled. It skips the
 	// guard s.Ignored. It does not modify s and does not allocate.
 	Check(s *State) *Rule

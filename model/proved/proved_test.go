@@ -14,10 +14,18 @@ const reconfigure = -9
 
 var majorities = []NodeSet{NodeSetOf(0, 1), NodeSetOf(0, 2), NodeSetOf(1, 2)}
 
-func (threeNodes) Owner(b Ballot) Node     { return b % 3 }
+func (threeNodes) Owner(b Ballot) Member   { return b%3 + 1 }
+func (threeNodes) LastMember(Value) Member { return 3 }
 func (threeNodes) Period(Ballot) Time      { return 100 }
 func (threeNodes) Delta() Inst             { return 4 }
 func (threeNodes) Quorums(Value) []NodeSet { return majorities }
+
+func (threeNodes) MemberOf(_ Value, n Node) Member {
+	if n < 3 {
+		return n + 1
+	}
+	return 0
+}
 
 func (threeNodes) Boundary(i Inst, v Value) Inst {
 	if v == reconfigure {
@@ -40,7 +48,7 @@ type wrong struct {
 }
 
 // script lets node 0 commit a value and serve a read. Node 1 then restarts, takes over and recovers the
-// second value. Finally, node 2 repairs its corrupt log.
+// second value. Finally, nodes 2 and 0 repair their corrupt logs, and an empty disk appears.
 var script = []Action{
 	StartElection{N: 0, B: 3},
 	wrong{Promise{N: 1, B: 3}, "prepare-before-sync"},
@@ -80,7 +88,7 @@ var script = []Action{
 		Ballots: mapOf(map[Inst]Ballot{2: 3}), Values: mapOf(map[Inst]Value{2: reconfigure})},
 	wrong{StartElection{N: 1, B: 4}, "grants-ignored-own"},
 	wrong{Tick{Now: mapOf(map[Node]Time{0: 104, 1: 104})}, "clock-stops"},
-	Tick{Now: mapOf(map[Node]Time{0: 100, 1: 104, 2: 102})},
+	Tick{Now: mapOf(map[Node]Time{0: 100, 1: 104, 2: 102, 3: 102})},
 	StartElection{N: 1, B: 4},
 	SyncHardState{N: 1, B: 4},
 	Promise{N: 2, B: 4},
@@ -113,12 +121,20 @@ var script = []Action{
 	wrong{Mend{N: 2, B: 3, I: 2}, "mend-lowers-ballot"},
 	wrong{Mend{N: 2, B: 5, I: 2}, "mends-with-bound"},
 	Mend{N: 2, B: 4, I: 2},
+	Restart{N: 0, B: 3, T: 100, K: 1, End: 204, Ballots: mapOf(map[Inst]Ballot{2: 3, 3: 3})},
+	wrong{Heal{N: 0, B: 5, K: 2}, "heals-unelected"},
+	wrong{Heal{N: 0, B: 4, K: 1}, "heals-before-barrier"},
+	wrong{Heal{N: 0, B: 3, K: 2}, "heals-with-old-barrier"},
+	Heal{N: 0, B: 4, K: 2},
+	wrong{Wipe{N: 2}, "identity-reused"},
+	Wipe{N: 3},
+	wrong{Promise{N: 3, B: 4}, "blank-promises"},
 }
 
 // runScript applies the correct steps of the script, and calls visit before every step.
 func runScript(visit func(*State, Action)) *State {
 	s := Init(threeNodes{})
-	for n := range Node(3) {
+	for n := range Node(4) {
 		s.MentionNode(n)
 	}
 	for _, step := range script {
@@ -184,7 +200,7 @@ func TestChecksAndCopiesDoNotAllocate(t *testing.T) {
 			for _, p := range properties {
 				p.Holds(s, &everything)
 			}
-		}), step.Name())
+		}), ActionNames[step.Index()])
 	})
 }
 

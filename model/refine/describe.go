@@ -32,6 +32,7 @@ var actionDescriptions = [...]string{
 	core.ActSendLoss:   "reported the loss of chosen instance {instance} with a ballot of at most {ballot}",
 	core.ActHearLoss:   "identified its entry for instance {instance} as chosen after a peer's loss with the bound {ballot}",
 	core.ActMend:       "stored chosen instance {instance} with ballot {ballot} of the lost entry",
+	core.ActHeal:       "treated a lost batch as empty above instance {instance} after the barrier of ballot {ballot}",
 	core.ActAwaitIndex: "made a read wait for read index request {round}", core.ActAskIndex: "sent read index request {round}",
 	core.ActAnswerIndex:     "responded to read index request {round} with instance {instance}",
 	core.ActAwaitVoters:     "made read index request {round} of a peer wait for its own next request",
@@ -149,6 +150,8 @@ func (r *Run) formatNumber(sort string, number int64) string {
 		return r.nodeName(number)
 	case sort == "Ballot":
 		return coreBallot(number).String()
+	case sort == "Member":
+		return fmt.Sprintf("member ID %d", number)
 	case sort == "Time":
 		return time.Duration(number).String()
 	case sort == "Process":

@@ -29,16 +29,25 @@ func (r *Run) waive(w Waiver, applies bool) bool {
 	return applies
 }
 
-// resume lets the seat's disk continue as the given member, although it lacks data that the member had.
-func (r *Run) resume(s *seat, member proved.Node) {
-	r.forgetful = r.waive(ForgetfulVoter, true)
+// resume lets the seat's disk continue as the voter that has the same identity, if it has counted as another node so
+// far. It then lacks data that the voter had, unless that voter has never made a promise.
+func (r *Run) resume(at core.Seat) {
+	s := &r.seats[at]
+	v := r.configurationOf(s.node).voterAt(at)
+	member := v.node
+	if v.id == 0 || v.disk != s.disk || member == s.node {
+		return
+	}
+	if r.waive(ForgetfulVoter, r.spec.Promised.At(member) != 0) {
+		r.forgetful = true
+	}
 	// The member's clock must not run backwards, because its ballots identify their requests by it.
 	ahead := max(0, r.spec.Clock.At(member)-r.spec.Clock.At(s.node))
 	r.copyNode(member, s.node)
 	r.spec.Clock.Set(member, r.spec.Clock.At(member)+ahead)
 	r.spec.GrantEnd.Set(member, r.spec.GrantEnd.At(member)+ahead)
 	s.offset += ahead
-	if !r.isMember(s.node) {
+	if !r.wasAdmitted(s.node) {
 		s.spare = s.node
 	}
 	s.node = member
@@ -76,12 +85,9 @@ func (r *Run) assumeSent(b proved.Ballot, i proved.Inst, v proved.Value) {
 }
 
 // StartAfter turns an initial Run into that of a recovered cluster, which starts with the given commit
-// index. ids is as for [Run.AddConfiguration].
-func (r *Run) StartAfter(commit core.Instance, ids []core.MemberID) {
+// index.
+func (r *Run) StartAfter(commit core.Instance) {
 	r.inherited = proved.Inst(commit)
 	r.spec.Decided = r.inherited
 	r.spec.SentCommit = r.inherited
-	r.configurations = nil
-	r.members = proved.Map[proved.Node]{}
-	r.addConfiguration(0, 0, ids)
 }

@@ -1,6 +1,7 @@
 package refine
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -78,10 +79,12 @@ func (r *Run) Shift(at core.Seat, by core.Position) {
 
 // Disk describes the disk from which a process has started.
 type Disk struct {
-	// Member is the ID of the voter to which the disk belongs, or 0.
-	Member core.MemberID
+	// ID is the identity of the disk.
+	ID core.Incarnation
 	// Checkpoint is the last instance in the checkpoint from which the process has started.
 	Checkpoint core.Instance
+	// Collapsed is the last instance that the log no longer holds.
+	Collapsed core.Instance
 	// Damaged is set if the disk may have lost data that it had synced.
 	Damaged bool
 	// Foreign is set if the files may come from another cluster. They then count as a replaced disk.
@@ -94,7 +97,7 @@ type Disk struct {
 // a new node. The run then stays within the fault model unless that node votes in place of the old one.
 func (r *Run) Restart(at core.Seat, disk Disk, now core.Time, found []core.Event) string {
 	s := &r.seats[at]
-	if found[0].BatchLost || s.replaced && found[0].Commit > 0 {
+	if found[0].LostThrough != 0 || s.replaced && found[0].Commit > 0 {
 		r.unknownEntries = true
 	}
 	replaced := s.replaced || disk.Foreign
@@ -102,10 +105,11 @@ func (r *Run) Restart(at core.Seat, disk Disk, now core.Time, found []core.Event
 	if replaced {
 		s.lostCommit = 0
 	}
-	if member := r.members.At(int64(disk.Member)); member != nobody && s.replaced {
-		s.node = member
+	s.disk = disk.ID
+	if violated := r.identifyDisk(at, found[0].Role); violated != nil {
+		return r.explain(at, "started on an empty disk", violated)
 	}
-	step := r.prepareRestart(s, now, found, disk.Checkpoint)
+	step := r.prepareRestart(s, now, found, disk)
 	committed := r.spec.Commit.At(previous) // takeRestart may lower it even if it then rejects the step
 	chosen := proved.Inst(found[0].Chosen)
 	complete := step
@@ -121,7 +125,7 @@ func (r *Run) Restart(at core.Seat, disk Disk, now core.Time, found []core.Event
 	case violated == nil && s.node != previous:
 		s.spare = previous
 	case violated != nil && (replaced || disk.Damaged):
-		if violated = r.checkAsNewNode(step, replaced, s.lostCommit); violated != nil {
+		if violated = r.checkAsNewNode(complete, replaced, s.lostCommit); violated != nil {
 			break
 		}
 		if r.waive(LossyRestart, !replaced) {
@@ -133,24 +137,38 @@ func (r *Run) Restart(at core.Seat, disk Disk, now core.Time, found []core.Event
 		}
 		s.node = previous
 		r.replaceNode(s)
-		step = r.prepareRestart(s, now, found, found[0].Commit)
+		step = r.prepareRestart(s, now, found, Disk{Checkpoint: found[0].Commit})
 		step.Apply(&r.spec)
 	}
 	if violated != nil {
 		return r.explain(at, describeRestart(found), violated)
 	}
 	r.assumeRecorded(s.node, chosen, replaced)
-	*s = seat{node: s.node, spare: s.spare, lostCommit: s.lostCommit, offset: s.offset, period: step.T,
+	*s = seat{node: s.node, disk: s.disk, spare: s.spare, lostCommit: s.lostCommit, offset: s.offset, period: step.T,
 		highestCommit: max(s.highestCommit, step.K, chosen), pending: s.pending[:0], unsent: s.unsent[:0]}
-	proved.SyncHardState{N: s.node, B: syncedPromise(disk, step), E: step.E, T: step.T}.Apply(&r.spec)
+	proved.SyncHardState{N: s.node, B: r.syncedPromise(step), E: step.E, T: step.T}.Apply(&r.spec)
 	r.repeatVotes(s.node)
 	return r.compareState(at, &found[0])
 }
 
+// identifyDisk selects the node for a disk that has replaced another. A former voter's disk continues as the node of
+// that voter. If the process has started without a cluster, its disk is empty, and must have a new identity.
+func (r *Run) identifyDisk(at core.Seat, role core.Role) *violation {
+	s := &r.seats[at]
+	if !s.replaced {
+		return nil
+	}
+	s.node = cmp.Or(r.lastVoterWith(at, s.disk).node, s.node)
+	if role != core.RoleBlank {
+		return nil
+	}
+	return take(r, proved.Wipe{N: s.node})
+}
+
 // syncedPromise returns the promise that a restart has shown to be on disk, or 0. A learner may have derived its
 // promise from an entry that it has copied, and no longer does so once that entry is committed.
-func syncedPromise(disk Disk, step proved.Restart) proved.Ballot {
-	if disk.Member == 0 && hasEntryOfPromise(step) {
+func (r *Run) syncedPromise(step proved.Restart) proved.Ballot {
+	if r.configurationOf(step.N).memberOf(step.N) == 0 && hasEntryOfPromise(step) {
 		return 0
 	}
 	return step.B
@@ -166,18 +184,16 @@ func hasEntryOfPromise(step proved.Restart) bool {
 	return false
 }
 
-// checkAsNewNode returns the first guard of the step that is false even if the node had synced nothing. The
-// guards that remain do not depend on lost data. In particular, the node must start its quarantine.
+// checkAsNewNode returns the first guard of the step that is false even without the data that the disk may have lost.
+// A damaged disk may lose its checkpoint and its epoch, but it keeps its promise and knows which votes it has lost.
 //
-// A replaced disk has a past of its own, so it may also have more state than the node. After a disaster, its
-// entries may come from another branch.
+// A replaced disk has a past of its own, so it may have more or less state than the node. It must still start its
+// quarantine. After a disaster, its entries may come from another branch.
 func (r *Run) checkAsNewNode(step proved.Restart, replaced bool, lostCommit proved.Inst) *violation {
 	trial := r.Clone()
 	s := &trial.spec
-	for _, synced := range []*proved.Map[int64]{&s.DiskPromise, &s.DiskEpoch, &s.DiskPeriod, &s.Snapshot} {
-		synced.Set(step.N, 0)
-	}
-	s.DiskBallot.Set(step.N, proved.Map[proved.Ballot]{})
+	s.DiskEpoch.Set(step.N, 0)
+	s.Snapshot.Set(step.N, 0)
 	s.Commit.Set(step.N, max(s.Commit.At(step.N), lostCommit))
 	if step.E <= lostCommit+1 { // the node has been in every epoch that the lost commit index reaches
 		s.Epoch.Set(step.N, max(s.Epoch.At(step.N), step.E))
@@ -190,6 +206,9 @@ func (r *Run) checkAsNewNode(step proved.Restart, replaced bool, lostCommit prov
 		}
 	}
 	if replaced {
+		s.DiskPromise.Set(step.N, 0)
+		s.DiskPeriod.Set(step.N, 0)
+		s.DiskBallot.Set(step.N, proved.Map[proved.Ballot]{})
 		s.Promised.Set(step.N, step.B)
 		s.Epoch.Set(step.N, step.E)
 		s.Commit.Set(step.N, step.K)
@@ -217,8 +236,8 @@ func (r *Run) takeRestart(step proved.Restart) *violation {
 
 // prepareRestart returns the Restart action for the recovered state. It first takes the steps that the
 // previous process may have completed on disk without reporting them: the installation of the
-// checkpoint, and the switch to the epoch that follows from it.
-func (r *Run) prepareRestart(s *seat, now core.Time, found []core.Event, checkpoint core.Instance) proved.Restart {
+// checkpoint, the deletion of old entries, and the switch to the epoch that follows from the checkpoint.
+func (r *Run) prepareRestart(s *seat, now core.Time, found []core.Event, disk Disk) proved.Restart {
 	e := &found[0]
 	n := s.node
 	s.offset = r.spec.Clock.At(n) - proved.Time(now)
@@ -229,10 +248,14 @@ func (r *Run) prepareRestart(s *seat, now core.Time, found []core.Event, checkpo
 		step.Ballots.Set(proved.Inst(held.Instance), ballot(held.Ballot))
 		step.Values.Set(proved.Inst(held.Instance), proved.Value(held.ValueHash))
 	}
+	r.markLostBatch(&step, e)
 	// If one of these steps is not enabled, Restart is not enabled either.
 	attempt(r, proved.StepDown{N: n})
-	if k := proved.Inst(checkpoint); k > r.spec.Commit.At(n) {
+	if k := proved.Inst(disk.Checkpoint); k > r.spec.Commit.At(n) {
 		attempt(r, proved.Install{N: n, K: k})
+	}
+	if k := proved.Inst(disk.Collapsed); k > r.spec.Snapshot.At(n) {
+		attempt(r, proved.Collapse{N: n, K: k})
 	}
 	if step.E > r.spec.Epoch.At(n) {
 		attempt(r, proved.Switch{N: n, E: step.E})
@@ -243,9 +266,6 @@ func (r *Run) prepareRestart(s *seat, now core.Time, found []core.Event, checkpo
 // repeatVotes lets a restarted voter vote for its entries of the ballot that it has promised. It
 // acknowledges them without an event if the master sends them again.
 func (r *Run) repeatVotes(n proved.Node) {
-	if !r.isMember(n) {
-		return
-	}
 	b := r.spec.Promised.At(n)
 	commit := r.spec.Commit.At(n)
 	var repeated []proved.Inst

@@ -51,10 +51,10 @@ func (r *Run) waiveProperty(p *proved.Property) bool {
 	return r.waive(ForgetfulVoter, r.forgetful && slices.ContainsFunc(p.Variables, mayBeForgotten))
 }
 
-// mayBeForgotten reports whether a variable holds a node's entries, its synced promise, or the entries that it
-// has listed in a promise.
+// mayBeForgotten reports whether a variable holds a node's entries, its synced promise or epoch, or the entries
+// that it has listed in a promise.
 func mayBeForgotten(variable string) bool {
-	return slices.Contains([]string{"accepted", "diskBallot", "diskPromise", "reportedBallot"}, variable)
+	return slices.Contains([]string{"accepted", "diskBallot", "diskEpoch", "diskPromise", "reportedBallot"}, variable)
 }
 
 func (r *Run) focus(sample Sample) *proved.Focus {

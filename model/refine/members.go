@@ -1,29 +1,56 @@
 package refine
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/model/proved"
 )
 
-// nobody is the owner of ballot 0. It takes no steps.
+// nobody is a node that stays in the initial state.
 const nobody proved.Node = 0
+
+// Voters describes a set of voters as the cluster has recorded it.
+type Voters struct {
+	// BySeat holds the voter of each seat, or the zero Member. Only the ID and the Incarnation are used.
+	BySeat []core.Member
+	// LastID is the highest member ID that has been assigned.
+	LastID core.MemberID
+}
 
 // configuration describes the voters of one epoch.
 type configuration struct {
 	at, from proved.Inst  // instance of the change, and first instance of the epoch
 	value    proved.Value // value of the change, or 0 until a master commits it
-	ids      []core.MemberID
+	lastID   core.MemberID
+	bySeat   []voter // holds the zero voter for a seat that does not vote
 	voters   []proved.Node
 	quorums  []proved.NodeSet // all majorities of the voters
 }
 
-func (c *configuration) memberAt(at core.Seat) core.MemberID {
-	if int(at) >= len(c.ids) {
-		return 0
+// voter is a disk that a configuration names, and the node of the specification that stands for it.
+type voter struct {
+	id   core.MemberID
+	disk core.Incarnation
+	node proved.Node
+}
+
+func (c *configuration) voterAt(at core.Seat) voter {
+	if int(at) >= len(c.bySeat) {
+		return voter{}
 	}
-	return c.ids[at]
+	return c.bySeat[at]
+}
+
+// memberOf returns the member ID of node n, or 0 if it is not a voter.
+func (c *configuration) memberOf(n proved.Node) core.MemberID {
+	for k := range c.bySeat {
+		if c.bySeat[k].node == n {
+			return c.bySeat[k].id
+		}
+	}
+	return 0
 }
 
 func (c *configuration) isMajority(q proved.NodeSet) bool { return 2*q.Len() > len(c.voters) }
@@ -38,26 +65,29 @@ func (c *configuration) filter(keep func(proved.Node) bool) (q proved.NodeSet) {
 	return q
 }
 
+// Bootstrap sets the initial voters, and the number of instances after which a change of voters takes effect. It must
+// be called before the first election. The specification assumes that all nodes agree on both.
+func (r *Run) Bootstrap(voters Voters, delta core.Instance) {
+	r.delta = proved.Inst(delta)
+	r.configurations = nil
+	r.addConfiguration(0, 0, voters)
+}
+
 // AddConfiguration records a change of voters that was chosen at the instance at, and takes effect at the
-// instance from. ids holds the member ID of each seat, or 0 for a seat that does not vote. Adding the same
-// change again has no effect.
-func (r *Run) AddConfiguration(at, from core.Instance, ids []core.MemberID) {
-	if proved.Inst(from) > r.configurations[len(r.configurations)-1].from {
-		r.addConfiguration(proved.Inst(at), proved.Inst(from), ids)
+// instance from. Adding the same change again has no effect.
+func (r *Run) AddConfiguration(at, from core.Instance, voters Voters) {
+	if proved.Inst(at) > r.configurations[len(r.configurations)-1].at {
+		r.addConfiguration(proved.Inst(at), proved.Inst(from), voters)
 	}
 }
 
-// addConfiguration also identifies each new member with the disk that its seat has now.
-func (r *Run) addConfiguration(at, from proved.Inst, ids []core.MemberID) {
-	c := configuration{at: at, from: from, ids: slices.Clone(ids)}
-	for k, id := range ids {
-		if id == 0 {
-			continue
+func (r *Run) addConfiguration(at, from proved.Inst, voters Voters) {
+	c := configuration{at: at, from: from, lastID: voters.LastID, bySeat: make([]voter, len(voters.BySeat))}
+	for k, m := range voters.BySeat {
+		if m.ID != 0 {
+			c.bySeat[k] = voter{id: m.ID, disk: m.Incarnation, node: r.nodeOfVoter(core.Seat(k), m)}
+			c.voters = append(c.voters, c.bySeat[k].node)
 		}
-		if r.members.At(int64(id)) == nobody {
-			r.members.Set(int64(id), r.seats[k].node)
-		}
-		c.voters = append(c.voters, r.members.At(int64(id)))
 	}
 	for subset := range 1 << len(c.voters) {
 		q := c.filter(func(a proved.Node) bool { return subset>>slices.Index(c.voters, a)&1 != 0 })
@@ -66,6 +96,32 @@ func (r *Run) addConfiguration(at, from proved.Inst, ids []core.MemberID) {
 		}
 	}
 	r.configurations = append(slices.Clip(r.configurations), c)
+}
+
+// nodeOfVoter returns the node for a voter of a new configuration. A voter that stays keeps its node, even if an
+// older copy of its disk is in use. A new voter is the disk with the recorded identity, wherever that disk is now.
+func (r *Run) nodeOfVoter(at core.Seat, m core.Member) proved.Node {
+	last := r.lastVoterWith(at, m.Incarnation)
+	switch s := &r.seats[at]; {
+	case last.id == m.ID:
+		return last.node
+	case s.disk == m.Incarnation && !s.disk.IsZero():
+		return s.node
+	case last.node != nobody:
+		return last.node
+	default:
+		return r.newNode()
+	}
+}
+
+// lastVoterWith returns the latest voter of the seat that had the given disk, or the zero voter.
+func (r *Run) lastVoterWith(at core.Seat, disk core.Incarnation) voter {
+	for k := len(r.configurations) - 1; k >= 0; k-- {
+		if v := r.configurations[k].voterAt(at); v.id != 0 && v.disk == disk {
+			return v
+		}
+	}
+	return voter{}
 }
 
 // nameVoters records that the value is committed at the instance, in case it changes the voters.
@@ -105,22 +161,14 @@ func (r *Run) nodesOf(c *configuration, seats core.SeatSet) (q proved.NodeSet) {
 		if !seats.Has(core.Seat(k)) {
 			continue
 		}
-		n := r.seats[k].node
-		if id := c.memberAt(core.Seat(k)); id != 0 {
-			n = r.members.At(int64(id))
-		}
-		q = q.With(n)
+		q = q.With(cmp.Or(c.voterAt(core.Seat(k)).node, r.seats[k].node))
 	}
 	return q
 }
 
-func (r *Run) isMember(n proved.Node) bool {
-	for _, member := range r.members.All() {
-		if member == n {
-			return true
-		}
-	}
-	return false
+// wasAdmitted reports whether any configuration names the node as a voter.
+func (r *Run) wasAdmitted(n proved.Node) bool {
+	return slices.ContainsFunc(r.configurations, func(c configuration) bool { return c.memberOf(n) != 0 })
 }
 
 func (r *Run) newNode() proved.Node {
@@ -136,11 +184,11 @@ func (r *Run) Wipe(at core.Seat) {
 	*s = seat{node: s.node, spare: s.spare, highestCommit: s.highestCommit, replaced: true}
 }
 
-// replaceNode gives the seat a node in the initial state. A member that has made a promise keeps its
-// state and takes no further steps. Any other node has never voted, so its state can be discarded.
+// replaceNode gives the seat a node in the initial state. A node that has been admitted keeps its state, because its
+// disk may return. Any other node has never voted, so its state can be discarded.
 func (r *Run) replaceNode(s *seat) {
 	attempt(r, proved.StepDown{N: s.node})
-	if r.isMember(s.node) && r.spec.Promised.At(s.node) != 0 {
+	if r.wasAdmitted(s.node) {
 		s.node = s.spare
 		s.spare = nobody
 	}
@@ -166,9 +214,7 @@ func (r *Run) copyNode(to, from proved.Node) {
 // constants implements proved.Constants with the facts that the run has revealed so far.
 type constants Run
 
-func (c *constants) Owner(b proved.Ballot) proved.Node {
-	return c.members.At(int64(coreBallot(b).Member))
-}
+func (c *constants) Owner(b proved.Ballot) proved.Member { return proved.Member(coreBallot(b).Member) }
 
 func (c *constants) Period(b proved.Ballot) proved.Time { return c.periods.At(b) }
 
@@ -181,11 +227,24 @@ func (c *constants) Boundary(i proved.Inst, v proved.Value) proved.Inst {
 	return 0
 }
 
-func (c *constants) Quorums(v proved.Value) []proved.NodeSet {
+func (c *constants) MemberOf(v proved.Value, n proved.Node) proved.Member {
+	return proved.Member(c.namedBy(v).memberOf(n))
+}
+
+func (c *constants) LastMember(v proved.Value) proved.Member {
+	return proved.Member(c.namedBy(v).lastID)
+}
+
+func (c *constants) Quorums(v proved.Value) []proved.NodeSet { return c.namedBy(v).quorums }
+
+// noVoters is the configuration that a value names if it does not change the voters.
+var noVoters configuration
+
+func (c *constants) namedBy(v proved.Value) *configuration {
 	for k := range c.configurations {
 		if c.configurations[k].value == v {
-			return c.configurations[k].quorums
+			return &c.configurations[k]
 		}
 	}
-	return nil
+	return &noVoters
 }

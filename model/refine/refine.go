@@ -14,7 +14,7 @@
 //	catchup.go     catching up with committed instances
 //	repair.go      the repair of a corrupt log
 //	lease.go       clocks and grants
-//	members.go     the voters of each epoch
+//	members.go     the voters of each epoch, and the identities of their disks
 //	invariants.go  evaluating the invariants
 //	disaster.go    the faults that the proof does not cover
 //	describe.go    the descriptions of events in failure reports
@@ -29,10 +29,8 @@ import (
 
 // Config describes the cluster of a [Run].
 type Config struct {
-	// Members holds the initial member ID of each seat, or 0 for a seat that does not vote.
-	Members []core.MemberID
-	// Delta is the number of instances after which a change of voters takes effect.
-	Delta core.Instance
+	// Seats is the number of machines.
+	Seats int
 	// Timeless is set for a host without clocks, where any grant may expire at any step.
 	Timeless bool
 	// Drifting is set for a host whose clocks violate the bound on their drift. The run then starts with the
@@ -54,13 +52,13 @@ type Run struct {
 	timeless bool
 	waived   func(Waiver)
 	seats    []seat
+	taken    [len(proved.ActionNames)]bool
 
 	describeValue func(hash uint64) string
 
 	delta proved.Inst
-	// configurations lists the initial voters and the chosen changes. Copies of a Run share the slice.
+	// configurations lists the initial voters and the chosen changes. It is never empty. Copies of a Run share the slice.
 	configurations []configuration
-	members        proved.Map[proved.Node] // by member ID
 	lastNode       proved.Node
 	periods        proved.Map[proved.Time] // by ballot
 	// requests holds the end of the requested lease, by ballot and heartbeat round.
@@ -79,6 +77,8 @@ type Run struct {
 type seat struct {
 	// node is the node of the specification that stands for the machine's current disk.
 	node proved.Node
+	// disk is the identity of that disk, or zero if no process has reported it yet.
+	disk core.Incarnation
 	// spare is a node that the seat has used and may use again, or nobody.
 	spare proved.Node
 	// replaced is set from the replacement of the disk until the next start.
@@ -100,9 +100,9 @@ type seat struct {
 	unsent []proved.Ballot
 }
 
-// NewRun returns a Run in the initial state.
+// NewRun returns a Run in the initial state. It has no voters until [Run.Bootstrap] is called.
 func NewRun(c Config) *Run {
-	r := &Run{timeless: c.Timeless, waived: c.Waived, delta: proved.Inst(c.Delta), seats: make([]seat, len(c.Members))}
+	r := &Run{timeless: c.Timeless, waived: c.Waived, seats: make([]seat, c.Seats), configurations: make([]configuration, 1)}
 	r.describeValue = c.DescribeValue
 	r.spec = *proved.Init((*constants)(r))
 	if c.Drifting {
@@ -111,12 +111,8 @@ func NewRun(c Config) *Run {
 	for k := range r.seats {
 		r.seats[k].node = r.newNode()
 	}
-	r.addConfiguration(0, 0, c.Members)
 	return r
 }
-
-// SetDelta replaces Config.Delta. It must be called before the first proposal.
-func (r *Run) SetDelta(delta core.Instance) { r.delta = proved.Inst(delta) }
 
 // Clone returns an independent copy of r.
 func (r *Run) Clone() *Run {
@@ -136,16 +132,10 @@ func (r *Run) CopyTo(to *Run) {
 	}
 	*to = *r
 	to.seats = seats
-	to.members = r.members.Clone()
 	to.periods = r.periods.Clone()
 	to.requests = r.requests.Clone()
 	r.spec.CopyTo(&to.spec)
 	to.spec.Constants = (*constants)(to)
-}
-
-// Epoch returns the first instance of the seat's current epoch, or 0 for the initial epoch.
-func (r *Run) Epoch(at core.Seat) core.Instance {
-	return core.Instance(r.spec.Epoch.At(r.seats[at].node))
 }
 
 // Holds reports whether the seat has committed instance i, or has accepted it in at least ballot b.
@@ -158,7 +148,7 @@ func (r *Run) Holds(at core.Seat, i core.Instance, b core.Ballot) bool {
 func take[A proved.Action](r *Run, a A) *violation {
 	violated := check(r, a)
 	if violated == nil {
-		a.Apply(&r.spec)
+		apply(r, a)
 	}
 	return violated
 }
@@ -192,10 +182,18 @@ func check[A proved.Action](r *Run, a A) *violation {
 func attempt[A proved.Action](r *Run, a A) bool {
 	enabled := a.Check(&r.spec) == nil
 	if enabled {
-		a.Apply(&r.spec)
+		apply(r, a)
 	}
 	return enabled
 }
+
+func apply[A proved.Action](r *Run, a A) {
+	a.Apply(&r.spec)
+	r.taken[a.Index()] = true
+}
+
+// Took reports whether the run has executed the action with the given index in proved.ActionNames.
+func (r *Run) Took(action int) bool { return r.taken[action] }
 
 // A ballot of the specification consists of the round and, in this many low bits, the member ID.
 const memberBits = 16

@@ -34,6 +34,17 @@ func (r *Run) withUnreadEntries(step proved.Restart, chosen proved.Inst) proved.
 	return step
 }
 
+// markLostBatch adds the entries that a lost batch may have held beyond the known ones, with the promise as the bound on
+// their ballots. The node may suspect any later instance, but those without a possible proposal need no entry.
+func (r *Run) markLostBatch(step *proved.Restart, restarted *core.Event) {
+	through := min(proved.Inst(restarted.LostThrough), r.spec.Decided+r.delta)
+	for i := max(step.K, proved.Inst(restarted.Chosen)) + 1; i <= through; i++ {
+		if step.Ballots.At(i) == 0 {
+			step.Ballots.Set(i, step.B)
+		}
+	}
+}
+
 // executeRepair takes the action for a step of a repair.
 func (r *Run) executeRepair(n proved.Node, e *core.Event) *violation {
 	b := ballot(e.Ballot)
@@ -45,6 +56,8 @@ func (r *Run) executeRepair(n proved.Node, e *core.Event) *violation {
 		return take(r, proved.SendLoss{N: n, I: i, B: b})
 	case core.ActHearLoss:
 		return take(r, proved.HearLoss{N: n, I: i, B: b})
+	case core.ActHeal:
+		return take(r, proved.Heal{N: n, B: b, K: i})
 	default:
 		// The log keeps an intact entry of a higher ballot.
 		violated := take(r, proved.Mend{N: n, B: max(b, r.spec.Accepted.At(n).At(i)), I: i})

@@ -7,12 +7,16 @@ import (
 	"github.com/openvstorage/arakoon-go/model/proved"
 )
 
-// Step checks one event of the seat's process. now is the time on that process's clock. voter is false
-// if the seat's disk does not belong to the member that has this seat in its epoch.
-func (r *Run) Step(at core.Seat, voter bool, now core.Time, e *core.Event) string {
+// Step checks one event of the seat's process. disk is the identity of the seat's disk, and now is the time on the
+// clock of the process.
+func (r *Run) Step(at core.Seat, disk core.Incarnation, now core.Time, e *core.Event) string {
 	s := &r.seats[at]
+	s.disk = disk
 	r.setClock(s, now)
-	if reason := r.checkConventions(at, voter, e); reason != "" {
+	if r.actsAsVoter(s.node, e) {
+		r.resume(at)
+	}
+	if reason := r.checkConventions(at, e); reason != "" {
 		return fmt.Sprintf("n%d %s, but %s", at, describeEvent(e), reason)
 	}
 	committed := r.spec.Commit.At(s.node)
@@ -21,47 +25,40 @@ func (r *Run) Step(at core.Seat, voter bool, now core.Time, e *core.Event) strin
 	}
 	r.sendCommitted(s.node, committed)
 	s.highestCommit = max(s.highestCommit, r.spec.Commit.At(s.node))
-	// The commit index is still advancing during ActSetting, and reads report no state.
-	if e.Action == core.ActSetting || e.Action.IsRead() {
+	// The commit index is still advancing during ActSetting and ActHeal, and reads report no state.
+	if e.Action == core.ActSetting || e.Action == core.ActHeal || e.Action.IsRead() {
 		return ""
 	}
 	return r.compareState(at, e)
 }
 
+// actsAsVoter reports whether only a voter may take the step.
+func (r *Run) actsAsVoter(n proved.Node, e *core.Event) bool {
+	switch e.Action {
+	case core.ActStart, core.ActPromise, core.ActAccept, core.ActGrant, core.ActConfirm:
+		return true
+	default:
+		return e.Action == core.ActHearLoss && r.reliesOnVote(n, e)
+	}
+}
+
 // checkConventions checks the rules that the implementation follows beyond those of the specification.
-func (r *Run) checkConventions(at core.Seat, voter bool, e *core.Event) string {
+func (r *Run) checkConventions(at core.Seat, e *core.Event) string {
 	s := &r.seats[at]
 	b := ballot(e.Ballot)
 	switch e.Action {
-	case core.ActStart, core.ActPromise, core.ActAccept, core.ActGrant:
-		// The specification identifies a voter with its disk, so no other disk may act for it.
-		id := r.configurationOf(s.node).memberAt(at)
-		if !voter || id == 0 {
-			return "it is not a voter, or its disk is not the voter's"
-		}
-		if member := r.members.At(int64(id)); member != s.node {
-			r.resume(s, member)
-		}
-		if e.Action == core.ActStart && e.Ballot.Member != id {
-			return fmt.Sprintf("its member ID is %d", id)
-		}
+	case core.ActPromise, core.ActAccept, core.ActGrant:
+		// The specification itself rejects an Accept or a grant in a later epoch.
 		epoch := r.spec.Epoch.At(s.node)
-		if e.Action != core.ActStart && r.spec.BallotEpoch.At(b) != epoch {
-			return fmt.Sprintf("that ballot does not belong to its epoch %d. It belongs to epoch %d", epoch, r.spec.BallotEpoch.At(b))
+		if of := r.spec.BallotEpoch.At(b); of < epoch || of > epoch && e.Action == core.ActPromise {
+			return fmt.Sprintf("that ballot does not belong to its epoch %d. It belongs to epoch %d", epoch, of)
 		}
 		if i := proved.Inst(e.Instance); e.Action == core.ActAccept && r.spec.Accepted.At(s.node).At(i) == b && r.spec.Value.At(s.node).At(i) != 0 {
 			return "it has already accepted that instance in that ballot"
 		}
-	case core.ActConfirm, core.ActHearLoss:
-		if e.Action == core.ActHearLoss && !r.reliesOnVote(s.node, e) {
-			break
-		}
-		id := r.configurationOf(s.node).memberAt(at)
-		if !voter || id == 0 {
-			return "it is not a voter, or its disk is not the voter's"
-		}
-		if member := r.members.At(int64(id)); member != s.node {
-			r.resume(s, member)
+	case core.ActConfirm:
+		if r.configurationOf(s.node).memberOf(s.node) == 0 {
+			return "its disk is not that of a voter"
 		}
 	case core.ActHandOver:
 		if s.proposed > r.spec.Commit.At(s.node) {
@@ -131,7 +128,7 @@ func (r *Run) execute(at core.Seat, e *core.Event) *violation {
 	case core.ActTake:
 		r.assumeSent(b, i, v)
 		return take(r, proved.Take{N: n, B: b, I: i, V: v})
-	case core.ActSalvage, core.ActSendLoss, core.ActHearLoss, core.ActMend:
+	case core.ActSalvage, core.ActSendLoss, core.ActHearLoss, core.ActMend, core.ActHeal:
 		return r.executeRepair(n, e)
 	case core.ActInstall:
 		return take(r, proved.Install{N: n, K: i})

@@ -225,7 +225,7 @@ func (b *bug) run(ctx context.Context, inject string) (fired []string, err error
 		return passedControl(ctx, args[1], args[2]), nil
 	}
 	if args[0] == "test" {
-		return failedTests(ctx, args[1], append(args, "core")[2], inject), nil
+		return b.failedTests(ctx, args[1], append(args, "core")[2], inject), nil
 	}
 	self, err := os.Executable()
 	if err != nil {
@@ -241,23 +241,28 @@ func (b *bug) run(ctx context.Context, inject string) (fired []string, err error
 			fired = append(fired, check)
 		}
 	}
-	violatesOwn := func(rule *proved.Rule) bool {
-		return slices.Contains(rule.Names, b.Name) && strings.Contains(string(out), rule.Citation())
-	}
-	if slices.ContainsFunc(proved.Rules, violatesOwn) {
-		fired = append(fired, ownRule)
-	}
-	return fired, nil
+	return b.withOwnRule(fired, out), nil
 }
 
-// failedTests runs the named Go test with the given bugs injected, and returns ["test"] if the test
-// fails.
-func failedTests(ctx context.Context, name, pkg, inject string) []string {
+// withOwnRule appends ownRule to the failed checks if the output of a run cites the rule that has the name of b.
+func (b *bug) withOwnRule(fired []string, output []byte) []string {
+	cited := func(rule *proved.Rule) bool {
+		return slices.Contains(rule.Names, b.Name) && strings.Contains(string(output), rule.Citation())
+	}
+	if slices.ContainsFunc(proved.Rules, cited) {
+		return append(fired, ownRule)
+	}
+	return fired
+}
+
+// failedTests runs the named Go test with the given bugs injected. If the test fails, it returns "test" and possibly
+// ownRule.
+func (b *bug) failedTests(ctx context.Context, name, pkg, inject string) []string {
 	cmd := exec.CommandContext(ctx, "go", "test", "-count=1", "-vet=off", "-tags", "mutants", "-overlay", "bin/.mutants/overlay.json", "-run", "^"+name+"$", "./"+pkg)
 	cmd.Env = append(os.Environ(), "ARAKOON_INJECT="+inject)
 	// a compile error does not count as detection
 	if out, _ := cmd.Output(); strings.Contains(string(out), "--- FAIL: "+name) {
-		return []string{"test"}
+		return b.withOwnRule([]string{"test"}, out)
 	}
 	return nil
 }

@@ -267,11 +267,17 @@ func (l *liveness) forwarder() *cluster.Node {
 		return nil
 	}
 	for _, n := range w.NodesIn(w.Voters() &^ w.Opts.Witnesses) {
-		if n.IsRunning() && !n.Leads() && n.Truth == w.Truth {
+		if n.IsRunning() && !n.Leads() && n.Truth == w.Truth && !awaitsDigests(n) {
 			return n
 		}
 	}
 	return nil
+}
+
+// awaitsDigests reports whether a node refuses requests until the next regular checkpoint, because it is in a dispute
+// that its protocol version cannot report to the master.
+func awaitsDigests(n *cluster.Node) bool {
+	return n.ClusterVersion < core.DisputeSince && n.Replica.Status(n.ClockFn()).Verdict == core.VerdictUnverified
 }
 
 // missing describes the recovery conditions that the cluster does not meet yet. It returns "" if

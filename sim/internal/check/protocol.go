@@ -58,10 +58,10 @@ func (n *node) checkStep(e *core.Event) {
 	if steps.Ended {
 		return
 	}
-	if e.Action == core.ActMaster && n.Ledger.Genesis != nil {
+	if e.Action == core.ActStart && n.Ledger.Genesis != nil {
 		steps.Founded(n.Ledger.Genesis)
 	}
-	w.Report(steps.CheckStep(n.Seat, n.Ledger.VotesAt(steps.Epoch(n.Seat)), n.Clk.At(w.Now), e))
+	w.Report(steps.CheckStep(n.Seat, n.Ledger.Incarnation, n.Clk.At(w.Now), e))
 	if !n.invariantsDue() {
 		return
 	}
@@ -89,8 +89,8 @@ func (n *node) invariantsDue() bool {
 func (n *node) checkRestart() core.Instance {
 	n.Truth.Commits.Restarted(n.Seat)
 	found := n.Replica.Restarted()
-	disk := oracle.StartedFrom{Member: cmp.Or(n.Ledger.MemberAt(n.Truth.Log.Newest().From),
-		n.Ledger.MemberAt(found[0].Commit+1)), Damaged: n.Damaged}
+	status := n.Replica.Status(n.ClockFn())
+	disk := oracle.StartedFrom{ID: status.Incarnation, Collapsed: max(status.Log.Base, 1) - 1, Damaged: n.Damaged}
 	// A node without a log has no vote, and its store may come from a cluster that has been replaced since.
 	disk.Foreign = n.Ledger.Genesis == nil && len(n.W.Truths) > 1
 	disk.Checkpoint, _ = n.Machine.Checkpoints()

@@ -59,15 +59,19 @@ var Corruptors = map[config.Fault]corruptor{ // used only for lookups, so map or
 // CorruptAs returns the injection function for a corruption fault class.
 func CorruptAs(class config.Fault) func(*World, *Node, int64) {
 	return func(w *World, n *Node, _ int64) {
-		if w.Opts.DiskCorruption == 0 {
-			w.Unapplied(needsRot)
-			return
+		if w.MayCorrupt() {
+			w.corrupt(class, n)
 		}
-		w.corrupt(class, n)
 	}
 }
 
-const needsRot = "the option rot is 0"
+// MayCorrupt reports whether the run corrupts disks. If not, the slot fault that is being injected counts as unapplied.
+func (w *World) MayCorrupt() bool {
+	if w.Opts.DiskCorruption == 0 {
+		w.Unapplied("the option rot is 0")
+	}
+	return w.Opts.DiskCorruption != 0
+}
 
 // drawCorruption decides whether the slot fault that is being injected corrupts a disk. Until the caller
 // passes id to TookEffect, the decision counts as unapplied.
@@ -266,8 +270,7 @@ func (n *Node) drawBatchHeaderOffset(id choice.Identity, file simdisk.DurableFil
 func LoseWriteAs(class config.Fault) func(*World, *Node, int64) {
 	return func(w *World, n *Node, _ int64) {
 		n.corruptionDraws++
-		if w.Opts.DiskCorruption == 0 {
-			w.Unapplied(needsRot)
+		if !w.MayCorrupt() {
 			return
 		}
 		if !n.Up {

@@ -351,6 +351,9 @@ func (k *coverage) finish() {
 		}
 	}
 	k.HitIf(k.w.Truth.Orders.Batched, MarkTogether)
+	for m := firstActionMark; m < markEnd; m++ {
+		k.HitIf(slices.ContainsFunc(k.w.Truths, func(t *Truth) bool { return t.Steps.Took(int(m - firstActionMark)) }), m)
+	}
 	if k.w.Failure != nil {
 		return // the chosen values may be inconsistent after a failure
 	}

@@ -168,11 +168,10 @@ func (n *Node) Vote() core.Vote {
 }
 
 // votersChanged returns the function to call when branch t chooses an entry that changes the voters.
-func (w *World) votersChanged(t *Truth) func(*oracle.Configuration) {
-	return func(c *oracle.Configuration) {
-		ids := w.memberIDs(c)
-		w.TraceCluster(trace.World, -1, "instance %d is chosen: the member IDs from instance %d are %v", c.At, c.From, ids)
-		t.Steps.Changed(c.At, c.From, ids)
+func (w *World) votersChanged(t *Truth) oracle.ChangeHook {
+	return func(c *oracle.Configuration, m *core.Membership) {
+		w.TraceCluster(trace.World, -1, "instance %d is chosen: the member IDs from instance %d are %v", c.At, c.From, w.memberIDs(c))
+		t.Steps.Changed(c, m)
 		if t.Log != nil && c.Seats == t.Log.Configuration(c.At).Seats {
 			w.Counts[config.FaultReadmitted]++
 		}

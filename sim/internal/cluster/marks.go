@@ -1,6 +1,11 @@
 package cluster
 
-import "github.com/openvstorage/arakoon-go/core/rare"
+import (
+	"slices"
+
+	"github.com/openvstorage/arakoon-go/core/rare"
+	"github.com/openvstorage/arakoon-go/model/proved"
+)
 
 // Mark is a coverage mark: a rare situation in which a particular kind of bug would show up. A seed
 // sweep counts the seeds that hit each mark, and fails if a mark has become much rarer than its
@@ -119,9 +124,10 @@ const (
 	MarkStrangerRefused
 	MarkLoneRejoins
 	MarkLoneStopped
-	// Each site of package rare has a mark too.
+	// Each site of package rare has a mark too, and so has each action of the proved specification.
 	firstRareMark
-	markEnd = firstRareMark + Mark(rare.FirstOfPorts)
+	firstActionMark = firstRareMark + Mark(rare.FirstOfPorts)
+	markEnd         = firstActionMark + Mark(len(proved.ActionNames))
 )
 
 // markInfo describes a coverage mark. Its usual field is the measured number of runs that hit the
@@ -245,12 +251,23 @@ var markTable = [markEnd]markInfo{
 	MarkQuietPeriod:        {"truce", "a cluster recovered in a quiet period and fault injection resumed", 741},
 }
 
-// rareUsual is the usual field of all rare sites. It requires one run of each in a sweep of 400 seeds.
+// rareUsual is the usual field of all rare sites and actions. It requires one run of each in a sweep of 400 seeds.
 const rareUsual = 35
+
+// seldomActions lists the actions that a sweep need not reach. The check sets the clocks without Tick, and tests of
+// package scenario lead to the others.
+var seldomActions = []string{"Tick", "HearLoss", "Mend"}
 
 func init() {
 	for site, d := range rare.Sites[:rare.FirstOfPorts] {
 		markTable[firstRareMark+Mark(site)] = markInfo{"rare-" + d.Name, "a node reached this rare site while it was enabled", rareUsual}
+	}
+	for k, action := range proved.ActionNames {
+		info := markInfo{"spec-" + action, "the check spec-step executed this action of the specification", rareUsual}
+		if slices.Contains(seldomActions, action) {
+			info.usual = 0
+		}
+		markTable[firstActionMark+Mark(k)] = info
 	}
 }
 
@@ -294,7 +311,8 @@ func (c *MarkCounts) AddSeed(o MarkCounts) {
 	}
 }
 
-// AddFocused is like AddSeed for a focused run. It counts only the rare sites, some of which need the workload of a preset.
+// AddFocused is like AddSeed for a focused run. It counts only the rare sites and the actions, some of which need a
+// particular preset.
 func (c *MarkCounts) AddFocused(o MarkCounts) {
 	clear(o[:firstRareMark])
 	c.AddSeed(o)

@@ -326,7 +326,7 @@ func (n *Node) beginCluster(values []core.Value) error {
 	}
 	t := newTruth(&w.Opts, w.ledgers(), old.Log.Recovered(values, point))
 	t.Log.Changed = w.votersChanged(t)
-	t.Steps.StartAfter(point.Genesis.Start, w.memberIDs(t.Log.Newest()))
+	t.Steps.StartAfter(point.Genesis.Start)
 	t.Locality.StartAfter(point.Genesis.Start)
 	w.addBranch(t, old, t.Log.SharedWith(old.Log))
 	w.lead(t)

@@ -110,6 +110,36 @@ func (w *World) spreadDamage(first *Node) {
 	}
 }
 
+// DestroyUndecidedVotes destroys the node's last batch with entries and all later ones except the last, and restarts the
+// node. It reports whether it did. The entries must be undecided on this node, and the loss budget must allow the fault.
+//
+// A batch repeats the table of records of its predecessor, and damage to the last batch looks like a torn write. Two
+// batches must therefore follow the entries.
+func (n *Node) DestroyUndecidedVotes() bool {
+	segment := n.NewestSegment()
+	s := n.Ledger.Extents[segment]
+	if s == nil || !n.Up || !n.DiskHealthy() {
+		return false
+	}
+	last := len(s.List) - 1
+	first := last
+	for first > 0 && len(s.List[first].Entries) == 0 {
+		first--
+	}
+	if first <= 0 || last-first < 2 || s.List[first].MaxInstance() <= n.Ledger.Hard.Commit {
+		return false
+	}
+	h := n.AssessImpact(&Corruption{Path: SegmentPath(segment), Off: s.List[first].Off, Size: s.List[last].Off - s.List[first].Off})
+	h.unidentified = true
+	if h.Undetectable || !n.W.Budget.allows(n, &h, choice.Identity{A: n.Id(), B: 4, N: n.Life}) ||
+		!n.DestroyBatches(s.List[first].MaxInstance(), last-first) {
+		return false
+	}
+	n.W.Counts[config.FaultLostVote]++
+	n.W.Restart(n)
+	return true
+}
+
 // DestroyBatches corrupts the headers of count consecutive batches in the node's newest segment,
 // starting with the last one that contains instance i. It ignores the loss budget, and returns false
 // if the segment has no such batches. Recovery can identify the records of only the last of them.

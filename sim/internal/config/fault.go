@@ -76,7 +76,8 @@ const (
 	FaultRevive
 	FaultRivals
 	FaultTransfers
-	SlotFaults // number of classes that are injected in time slots
+	FaultLostVote
+	SlotFaults // number of classes that are injected in time slots, which a FaultSet limits to 64
 )
 
 // These classes are injected per message, job or other event, or count the effects of other faults.
@@ -335,6 +336,9 @@ var classes = [faultEnd]FaultClass{
 	FaultTransfers: {Name: "transfers", Family: familyOperator,
 		Description: "an operator transfers leadership four times per lease period for a while",
 		Purpose:     "an error that each new master adds accumulates"},
+	FaultLostVote: {Name: "lost-vote", Family: familyDataLoss,
+		Description: "a voter loses the log batches with its undecided votes, while the master is isolated",
+		Purpose:     "an election depends on a voter that cannot tell in which instances it has voted"},
 	FaultHostile: {Name: "hostile", Family: familyMessage, Description: "a removed member sends forged messages before an event loop iteration",
 		Purpose: "a node acts on a message before it has checked the sender", PPM: []int{0}}, // enabled with FaultRemove
 	FaultIOError: {Name: "io-error", Family: familyDisk, Description: "one disk operation of a job or of a start fails",

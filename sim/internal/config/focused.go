@@ -330,6 +330,21 @@ var FocusedPresets = []preset{
 	{"bare sizes", focusedSizeLimit},
 	{"bare calls", focusedMemberCalls},
 	{"bare joining", focusedJoining},
+	// Voters lose votes that no intact batch reveals, and then take part in elections.
+	{"bare lost votes", func(o *Options, s *choice.Stream) {
+		o.minimize(FaultLostVote)
+		if s.Below(2) == 0 {
+			o.Faults = o.Faults.With(choice.Pick(s, FaultRestart, FaultPower, FaultKillMaster, FaultRivals))
+		}
+		o.Nodes = choice.Pick(s, 3, 3, 5)
+		o.Fault = choice.Million
+		o.DiskCorruption = choice.Million
+		o.Lease = 200 * time.Millisecond
+		o.Leases = 16
+		o.Clients = 2
+		o.Ops = 30
+		o.Keys = 1
+	}},
 }
 
 // minimize configures a short, small run with only the given faults. Unlike simplify, it also

@@ -610,7 +610,7 @@ next:
 				continue next
 			}
 		}
-		return fmt.Errorf("sim: option faults: %q is not one of %s", name, (FaultSet(1<<SlotFaults) - 1).String())
+		return fmt.Errorf("sim: option faults: %q is not one of %s", name, FaultSet(1<<SlotFaults-1).String())
 	}
 	return nil
 }

@@ -104,7 +104,7 @@ func TestSwarmReachesEverything(t *testing.T) {
 		require.False(t, o.HasUndeclaredDrift(), "seed %d: clocks must stay within the declared drift", seed)
 		require.False(t, o.MayReadStale(), "seed %d: stale reads must never be excused", seed)
 	}
-	require.Equal(t, FaultSet(1<<SlotFaults)-1, all)
+	require.Equal(t, FaultSet(1<<SlotFaults-1), all)
 	for name, values := range seen {
 		neverDrawn := name == "no-spec" || name == "observable"
 		require.Equal(t, neverDrawn, len(values) == 1, "option %s has the values %v", name, values)

@@ -26,7 +26,7 @@ var productive = []string{
 	// These have found the bugs of release 0.4.0.
 	"bare archive", "bare disasters", "bare disks", "bare members", "bare reads",
 	// These, or the code that they test, have changed since.
-	"bare calls", "bare digests", "bare errors", "bare joining", "bare losses", "bare removals",
+	"bare calls", "bare digests", "bare errors", "bare joining", "bare losses", "bare lost votes", "bare removals",
 }
 
 const quietOneIn = 4

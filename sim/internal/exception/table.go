@@ -55,18 +55,19 @@ var (
 	LossyRestart = define(Exception{
 		Name:   "lossy-restart",
 		Checks: []string{"spec-step"},
-		Rule: "Restart recovers at least the state that was synced, and a later restart may regain the commit index " +
+		Rule: "Restart recovers the checkpoint and the epoch that were synced, and a later restart may regain the commit index " +
 			"that was lost, with its epoch. For an entry that it has to commit again, the node may follow a ballot as if it were still " +
 			"in the epoch of that entry. Its recorded commit index needs no RecordCommit, and its peers may take chosen " +
-			"entries with a ballot in which no node has sent them. All other guards apply.",
+			"entries with a ballot in which no node has sent them. All other guards apply, including those for its promise and " +
+			"its votes.",
 		Period: "While the disk is corrupt. For Follow, until the node has regained its commit index. For Take, the rest " +
 			"of the run.",
-		Reason: "The specification covers only the loss of single entries above the checkpoint.",
+		Reason: "The specification covers the loss of entries, but not that of a checkpoint or of the record of an epoch.",
 	})
 	ForgetfulVoter = define(Exception{
 		Name:   "forgetful-voter",
 		Checks: []string{"spec-step"},
-		Rule:   "A voter's state never shrinks, and the invariants about its entries and its synced promise hold.",
+		Rule:   "A voter's state never shrinks, and the invariants about its entries and its synced promise and epoch hold.",
 		Period: "The rest of the run, once a corrupt or rolled-back disk that has lost state votes again.",
 		Reason: "The proof covers neither the repair of such a disk nor the time until a rollback is detected.",
 	})

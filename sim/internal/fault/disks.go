@@ -3,6 +3,7 @@ package fault
 import (
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/simnet"
 )
 
 // wipe replaces a node's disk with an empty one, if the cluster can survive the loss. If span
@@ -51,4 +52,37 @@ func unmount(w *cluster.World, n *cluster.Node, span int64) {
 			n.InstallImage(own)
 		}
 	})
+}
+
+// loseVote destroys the synced votes of a voter for instances that it does not know to be chosen, so that no intact
+// batch of its log reveals them. The next elections take place without the master, which may hold the only other copy.
+//
+// At first only that voter receives the master's proposals, and its votes are dropped. The master is then isolated.
+// The voter receives no further entries until its promises have added enough batches to its log.
+func loseVote(w *cluster.World, master *cluster.Node, span int64) {
+	if !w.MayCorrupt() {
+		return
+	}
+	lease := int64(w.Opts.Lease)
+	voter := w.NodeAfter(master, 1)
+	w.CutFor(simnet.Between("lost-vote", master.Self(), w.Seats()&^master.Self()&^voter.Self()), lease/4)
+	w.DropOutbound(voter, config.GroupVotes, w.Now+lease/4)
+	w.Later(lease/4, func() {
+		Isolate(w, master, maxLostVotePeriods*lease+span)
+		pollLostVote(w, voter, w.Now+maxLostVotePeriods*lease)
+	})
+}
+
+// maxLostVotePeriods is the maximum number of lease periods for which loseVote waits for the voter's promises.
+const maxLostVotePeriods = 3
+
+// pollLostVote drops all Accept messages until it has destroyed the voter's undecided votes, or the given deadline has
+// passed. It polls ten times per lease period.
+func pollLostVote(w *cluster.World, voter *cluster.Node, until int64) {
+	if w.Now >= until || voter.DestroyUndecidedVotes() {
+		return
+	}
+	interval := int64(w.Opts.Lease) / 10
+	DropEverywhere(config.GroupAccepts)(w, voter, interval)
+	w.Later(interval, func() { pollLostVote(w, voter, until) })
 }

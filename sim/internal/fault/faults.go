@@ -69,6 +69,7 @@ var Table = cluster.Faults{
 	config.FaultRevive:          {Inject: Revive, AtMaster: true, Weight: 2},
 	config.FaultRivals:          {Inject: Rivals, AtMaster: true},
 	config.FaultTransfers:       {Inject: transferRepeatedly},
+	config.FaultLostVote:        {Inject: loseVote, AtMaster: true, CountsItself: true, Weight: 2},
 	config.FaultPromote:         {Inject: promote, CountsItself: true},
 }
 

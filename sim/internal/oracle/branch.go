@@ -46,7 +46,7 @@ type Override struct {
 // the earlier instances with g. For the later ones, it counts the entries in those of the given logs
 // that have not committed the overridden value. It calls changed for each configuration that these
 // votes choose.
-func (g *ChosenLog) Fork(ledgers []*Ledger, changed func(*Configuration)) *ChosenLog {
+func (g *ChosenLog) Fork(ledgers []*Ledger, changed ChangeHook) *ChosenLog {
 	o := *g.Override
 	g.Override = nil
 	f := g.restarted()

@@ -16,6 +16,7 @@ import (
 type scriptedRun struct {
 	s     *Steps
 	now   core.Time
+	disks [3]core.Incarnation
 	pos   [3]core.Position
 	state [3]core.Event // as last reported
 	found *Violation
@@ -24,9 +25,33 @@ type scriptedRun struct {
 	requestedAt core.Time // time of the latest lease request
 }
 
-func enact() *scriptedRun {
+func enact() *scriptedRun { return enactWithDelta(config.DefaultDelta) }
+
+// enactWithDelta returns a run of three voters, in which a change of voters takes effect after delta instances.
+func enactWithDelta(delta core.Instance) *scriptedRun {
 	uses := exception.Uses{}
-	return &scriptedRun{s: NewSteps(&config.Options{Nodes: 3}, uses), now: 1000, uses: uses}
+	p := &scriptedRun{s: NewSteps(&config.Options{Nodes: 3}, uses), now: 1000, uses: uses}
+	g := &core.Genesis{Cluster: core.Incarnation{9}, Delta: uint32(delta)}
+	for seat := range core.Seat(3) {
+		p.disks[seat] = core.Incarnation{byte(seat + 1)}
+		p.restarts(seat, core.Ballot{})
+		g.Voters = append(g.Voters, core.Voter{Name: config.NodeName(seat), Member: core.MemberID(seat) + 1, Incarnation: p.disks[seat]})
+	}
+	p.s.Founded(g)
+	return p
+}
+
+// changes records a chosen change of voters. ids holds the member ID of each node's current disk, or 0.
+func (p *scriptedRun) changes(at, from core.Instance, lastID core.MemberID, ids ...core.MemberID) {
+	var voters []core.Member
+	for seat, id := range ids {
+		if id != 0 {
+			voters = append(voters, core.Member{Name: config.NodeName(core.Seat(seat)), ID: id, Incarnation: p.disks[seat]})
+		}
+	}
+	c := configurationOf(voters)
+	c.At = at
+	p.s.Changed(c, &core.Membership{LastID: lastID, Change: core.Change{From: from}})
 }
 
 // takes lets a node take a step. The function change modifies the state that the node reports
@@ -44,7 +69,7 @@ func (p *scriptedRun) takes(seat core.Seat, e core.Event, change func(*core.Even
 		p.pos[seat]++
 		e.Durable = p.pos[seat]
 	}
-	p.found = Earlier(p.found, p.s.CheckStep(seat, true, p.now, &e))
+	p.found = Earlier(p.found, p.s.CheckStep(seat, p.disks[seat], p.now, &e))
 	return p
 }
 
@@ -98,7 +123,7 @@ func (p *scriptedRun) leased(seat core.Seat, b core.Ballot, asks core.Action, ro
 func (p *scriptedRun) restarts(seat core.Seat, promised core.Ballot, held ...core.Event) *scriptedRun {
 	p.pos[seat], p.state[seat] = 0, core.Event{Promised: promised, Role: core.RoleFollower}
 	found := append([]core.Event{{Action: core.ActRestart, Promised: promised, Role: core.RoleFollower}}, held...)
-	p.found = Earlier(p.found, p.s.Restarted(seat, refine.Disk{}, p.now, found))
+	p.found = Earlier(p.found, p.s.Restarted(seat, refine.Disk{ID: p.disks[seat]}, p.now, found))
 	return p
 }
 
@@ -111,9 +136,9 @@ func elected() (*scriptedRun, core.Ballot) {
 // atBoundary is a run in which node 0 has committed all instances before a boundary. After the
 // boundary, node 1 has no vote and node 2 is member 4. Node 2 has caught up.
 func atBoundary() (*scriptedRun, core.Ballot) {
-	p, b := elected()
-	p.s.Founded(&core.Genesis{Delta: 2})
-	p.s.Changed(1, 3, []core.MemberID{1, 0, 4})
+	b := Ballot(1, 1)
+	p := enactWithDelta(2).campaigns(0, 1, b, 1).leads(0, b, 0b011)
+	p.changes(1, 3, 4, 1, 0, 4)
 	for i := core.Instance(1); i < 3; i++ {
 		p.proposes(0, b, i, 7).syncs(0).accepts(1, b, i, 7).syncs(1).commits(0, b, i)
 		p.takes(2, core.Event{Action: core.ActTake, Ballot: b, Instance: i, ValueHash: 7}, func(e *core.Event) { e.Commit = i })
@@ -135,7 +160,7 @@ func (p *scriptedRun) restartsCorrupt(seat core.Seat, chosen core.Instance) *scr
 	e := core.Event{Action: core.ActRestart, Promised: p.state[seat].Promised, Role: core.RoleFollower, Chosen: chosen}
 	p.pos[seat] = 0
 	p.state[seat] = e
-	p.found = Earlier(p.found, p.s.Restarted(seat, refine.Disk{Damaged: true}, p.now, []core.Event{e}))
+	p.found = Earlier(p.found, p.s.Restarted(seat, refine.Disk{ID: p.disks[seat], Damaged: true}, p.now, []core.Event{e}))
 	return p
 }
 
@@ -285,7 +310,7 @@ var stepCases = []Case{
 		if !flawed {
 			p.commits(0, b, 1)
 		}
-		return p.restartsCorrupt(1, 0).copies(1, b).found
+		return p.restarts(1, b, heldAt(1, b)).copies(1, b).found
 	}},
 	{Flaw: "a corrupt log records a commit index that its node never had", Run: func(flawed bool) *Violation {
 		p, _, _ := chosenInSecondBallot()
@@ -352,6 +377,24 @@ var stepCases = []Case{
 		p.campaigns(1, 2, next, 2).leads(1, next, 0b110).proposes(1, next, 1, 7).syncs(1)
 		p.restarts(1, next, heldAt(1, next)).copies(1, b)
 		return p.repairs(1, core.ActMend, Pick(flawed, Ballot(3, 2), next)).copies(2, next).found
+	}},
+	{Flaw: "the barrier of the promised ballot ends the repair of a lost batch", Run: func(flawed bool) *Violation {
+		p, first, second := chosenInSecondBallot()
+		restart := core.Event{Action: core.ActRestart, Promised: first, Role: core.RoleFollower, LostThrough: core.MaxInstance}
+		p.found = Earlier(p.found, p.s.Restarted(0, refine.Disk{ID: p.disks[0]}, p.now, []core.Event{restart}))
+		return p.repairs(0, core.ActHeal, Pick(flawed, first, second)).found
+	}},
+	{Flaw: "a wiped disk promises before a change of voters has admitted it", Run: func(flawed bool) *Violation {
+		p := enact()
+		p.s.Wiped(1)
+		p.disks[1] = core.Incarnation{4}
+		return p.restarts(1, core.Ballot{}).campaigns(0, Pick[core.Seat](flawed, 1, 2), Ballot(1, 1)).found
+	}},
+	{Flaw: "a wiped disk takes the identity of a voter", Run: func(flawed bool) *Violation {
+		p := enact()
+		p.s.Wiped(1)
+		empty := refine.Disk{ID: Pick(flawed, p.disks[1], core.Incarnation{4})}
+		return p.s.Restarted(1, empty, p.now, []core.Event{{Action: core.ActRestart, Role: core.RoleBlank}})
 	}},
 	{Flaw: "a restart has forgotten a vote", Run: func(flawed bool) *Violation {
 		p, b := elected()

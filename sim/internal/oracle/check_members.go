@@ -28,7 +28,7 @@ func (g *ChosenLog) applyMembership(j core.Instance, m *core.Membership) *Violat
 	next.From = j + g.Delta
 	g.Configurations = append(g.Configurations, next)
 	if g.Changed != nil {
-		g.Changed(next)
+		g.Changed(next, m)
 	}
 	return Earlier(g.checkNewID(j, m.Change.Added), checkBoundary(next, m.Change.From))
 }

@@ -12,8 +12,11 @@ import (
 // and the resulting state must match the state that the node reports. A node may only serve consistent
 // reads while the Read action is enabled.
 type Steps struct {
-	run  *refine.Run
-	uses exception.Uses
+	run   *refine.Run
+	seats int
+	// cluster identifies the genesis whose voters the run has, or is zero.
+	cluster core.Incarnation
+	uses    exception.Uses
 	// Ended is true once a step was rejected or a majority was rolled back. No further steps are checked.
 	Ended bool
 	taken uint64
@@ -38,45 +41,51 @@ var specExceptions = [...]*exception.Exception{
 // NewSteps returns a check that starts in the initial state of the specification. It counts the
 // violations that it accepts in uses.
 func NewSteps(o *config.Options, uses exception.Uses) *Steps {
-	members := make([]core.MemberID, o.Nodes)
-	for seat := range core.Seat(o.Nodes) {
-		if o.Voters().Has(seat) {
-			members[seat] = core.MemberID(seat) + 1
-		}
-	}
 	waived := func(w refine.Waiver) { uses.Waive(specExceptions[w], true) }
-	run := refine.NewRun(refine.Config{Members: members, Delta: config.DefaultDelta, Drifting: o.Drift, Waived: waived})
-	return &Steps{run: run, uses: uses}
+	run := refine.NewRun(refine.Config{Seats: o.Nodes, Drifting: o.Drift, Waived: waived})
+	return &Steps{run: run, seats: o.Nodes, uses: uses}
 }
 
 // RolledBack ends the check, because a majority of the disks was rolled back. The specification has no state for
 // such a cluster.
 func (s *Steps) RolledBack() { s.Ended = s.uses.Waive(exception.RolledBackMajority, true) }
 
-// Founded records the bootstrap record of the cluster.
-func (s *Steps) Founded(g *core.Genesis) { s.run.SetDelta(g.ChangeDelay()) }
-
-// Changed records a chosen membership change. at is the instance of its log entry, and from is the
-// first instance that the new voters decide. ids holds the member ID of each node, or 0 for a
-// non-voter.
-func (s *Steps) Changed(at, from core.Instance, ids []core.MemberID) {
-	if !s.Ended {
-		s.run.AddConfiguration(at, from, ids)
+// Founded records the bootstrap record of the cluster. It must be called before the first election.
+func (s *Steps) Founded(g *core.Genesis) {
+	if s.cluster != g.Cluster {
+		s.cluster = g.Cluster
+		m := g.Membership()
+		s.run.Bootstrap(s.voters(configurationOf(m.Voters), m.LastID), g.ChangeDelay())
 	}
 }
 
-// Epoch returns the first instance of the node's current configuration in the specification.
-func (s *Steps) Epoch(seat core.Seat) core.Instance { return max(1, s.run.Epoch(seat)) }
+// Changed records that the chosen membership m results in the configuration c.
+func (s *Steps) Changed(c *Configuration, m *core.Membership) {
+	if !s.Ended {
+		s.run.AddConfiguration(c.At, m.Change.From, s.voters(c, m.LastID))
+	}
+}
 
-// CheckStep verifies one trace event of a node. voter is true if the node's disk belongs to a voter
-// of the node's current configuration. now is the time on the node's clock.
-func (s *Steps) CheckStep(seat core.Seat, voter bool, now core.Time, e *core.Event) *Violation {
+func (s *Steps) voters(c *Configuration, lastID core.MemberID) refine.Voters {
+	voters := refine.Voters{LastID: lastID}
+	for seat := range core.Seat(s.seats) {
+		voters.BySeat = append(voters.BySeat, c.Voter(seat))
+	}
+	return voters
+}
+
+// CheckStep verifies one trace event of a node. disk is the identity of the node's disk, and now is the time on its
+// clock.
+func (s *Steps) CheckStep(seat core.Seat, disk core.Incarnation, now core.Time, e *core.Event) *Violation {
 	if s.Ended {
 		return nil
 	}
 	s.taken++
-	return s.report(s.run.Step(seat, voter, now, e))
+	return s.report(s.run.Step(seat, disk, now, e))
 }
+
+// Took reports whether the run has executed the action with the given index in proved.ActionNames.
+func (s *Steps) Took(action int) bool { return s.run.Took(action) }
 
 // InvariantsDue reports whether the latest step is one of those after which the invariants are sampled.
 func (s *Steps) InvariantsDue() bool { return s.taken%invariantInterval == 0 }

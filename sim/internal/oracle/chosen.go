@@ -22,8 +22,8 @@ type ChosenLog struct {
 	// Delta is the number of instances between a membership entry and the point where the change
 	// takes effect.
 	Delta          core.Instance
-	Configurations []*Configuration     // all chosen configurations, starting with the initial one
-	Changed        func(*Configuration) // if not nil, called for each newly chosen configuration
+	Configurations []*Configuration // all chosen configurations, starting with the initial one
+	Changed        ChangeHook       // may be nil
 	// Override is set when a rolled-back majority has chosen a second value for an instance. Nothing
 	// more is chosen until Fork has been called.
 	Override *Override

@@ -1,6 +1,7 @@
 package oracle
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -19,34 +20,37 @@ func TestExceptions_AcceptOnlyTheirCases(t *testing.T) {
 
 // exceptionCases holds the cases of the exceptions that need no simulated node. Package check has the others.
 var exceptionCases = []ExceptionCase{
-	{exception.LossyRestart, "the disk is intact", "Each synced entry is recovered", func(within bool) (*Violation, exception.Uses) {
-		return lossyRestart(refine.Disk{Damaged: within}, nil).result()
+	{exception.LossyRestart, "the disk is intact", "at least that of the node's checkpoint", func(within bool) (*Violation, exception.Uses) {
+		return lossyRestart(within, nil).result()
+	}},
+	{exception.LossyRestart, "the promise is lower", "The recovered promise", func(within bool) (*Violation, exception.Uses) {
+		return lossyRestart(true, func(e *core.Event) { e.Promised = Pick(within, e.Promised, core.Ballot{}) }).result()
+	}},
+	{exception.LossyRestart, "a vote is forgotten", "Each synced entry is recovered", func(within bool) (*Violation, exception.Uses) {
+		return lossyRestart(true, func(e *core.Event) { e.LostThrough = Pick(within, e.LostThrough, 0) }).result()
 	}},
 	{exception.LossyRestart, "the quarantine is skipped", "The quarantine outlasts", func(within bool) (*Violation, exception.Uses) {
-		return lossyRestart(refine.Disk{Damaged: true}, func(e *core.Event) {
+		return lossyRestart(true, func(e *core.Event) {
 			e.Period = time.Second
 			e.GrantEnd = core.Time(Pick(within, 2*time.Second, 0))
 		}).result()
 	}},
 	{exception.LossyRestart, "the commit index is too high", "has committed the recovered", func(within bool) (*Violation, exception.Uses) {
-		return lossyRestart(refine.Disk{Damaged: true}, func(e *core.Event) { e.Commit = Pick[core.Instance](within, 0, 1) }).result()
+		return lossyRestart(true, func(e *core.Event) { e.Commit = Pick[core.Instance](within, 0, 2) }).result()
 	}},
 	{exception.LossyRestart, "the commit index exceeds the lost one", "has committed the recovered", func(within bool) (*Violation, exception.Uses) {
-		p, b := elected()
-		p.proposes(0, b, 1, 7).syncs(0).accepts(1, b, 1, 7).syncs(1).commits(0, b, 1)
-		p.proposes(0, b, 2, 8).syncs(0).accepts(1, b, 2, 8).syncs(1)
-		for _, commit := range []core.Instance{0, Pick[core.Instance](within, 1, 2)} {
-			e := core.Event{Action: core.ActRestart, Promised: b, Commit: commit, Role: core.RoleFollower}
-			p.found = Earlier(p.found, p.s.Restarted(0, refine.Disk{Damaged: true}, p.now, []core.Event{e}))
-		}
+		p := lossyRestart(true, nil)
+		e := p.state[1]
+		e.Commit = Pick[core.Instance](within, 1, 2)
+		p.found = Earlier(p.found, p.s.Restarted(1, refine.Disk{ID: p.disks[1], Damaged: true}, p.now, []core.Event{e}))
 		return p.result()
 	}},
 	{exception.LossyRestart, "an entry was never proposed", "entry was proposed in", func(within bool) (*Violation, exception.Uses) {
 		held := core.Event{Action: core.ActHeld, Ballot: Ballot(1, 1), Instance: 2, ValueHash: Pick[uint64](within, 0, 9)}
-		return lossyRestart(refine.Disk{Damaged: true}, nil, held).result()
+		return lossyRestart(true, nil, held).result()
 	}},
 	{exception.ForgetfulVoter, "an invariant about clocks is false", "proved property", func(within bool) (*Violation, exception.Uses) {
-		return lossyRestart(refine.Disk{Damaged: true}, nil).grantsWithStoppedClock(!within).result()
+		return lossyRestart(true, nil).grantsWithStoppedClock(!within).result()
 	}},
 	{exception.RolledBackMajority, "no majority was rolled back", "proved property", func(within bool) (*Violation, exception.Uses) {
 		p, _ := elected()
@@ -150,13 +154,12 @@ const thirdEpoch = 5
 // and 4 in the next epoch. Node 2 has copied them without a promise, and has entered the third epoch. Its
 // checkpoint is at instance 3, so a restart with a lower commit index has lost synced data.
 func inThirdEpoch() *scriptedRun {
-	p := enact()
-	p.s.Founded(&core.Genesis{Delta: 2})
+	p := enactWithDelta(2)
 	for k, b := range []core.Ballot{Ballot(1, 1), Ballot(2, 1)} {
 		start := core.Instance(2*k + 1)
 		boundary := start + 2
 		p.campaigns(0, 1, b, 1).leads(0, b, 0b011)
-		p.s.Changed(start, boundary, []core.MemberID{1, 2, 0})
+		p.changes(start, boundary, 3, 1, 2, 0)
 		for i := start; i < boundary; i++ {
 			p.proposes(0, b, i, 7).syncs(0).accepts(1, b, i, 7).syncs(1).commits(0, b, i)
 			copies := core.Event{Action: core.ActTake, Ballot: b, Instance: i, ValueHash: 7}
@@ -204,16 +207,20 @@ func (p *scriptedRun) follows(b core.Ballot, from core.Seat) *scriptedRun {
 
 func (p *scriptedRun) result() (*Violation, exception.Uses) { return p.found, p.uses }
 
-// lossyRestart is a run in which node 1 restarts from the given disk without its synced vote for instance 1.
-// change, if not nil, modifies the state that the node reports.
-func lossyRestart(disk refine.Disk, change func(*core.Event), held ...core.Event) *scriptedRun {
+// lossyRestart is a run in which node 1 restarts without its snapshot of instance 1, and has lost the batch with its
+// synced vote for instance 2. change, if not nil, modifies the state that the node reports.
+func lossyRestart(damaged bool, change func(*core.Event), held ...core.Event) *scriptedRun {
 	p, b := elected()
-	p.proposes(0, b, 1, 7).syncs(0).accepts(1, b, 1, 7).syncs(1)
-	p.pos[1] = 0
-	e := core.Event{Action: core.ActRestart, Promised: b, Role: core.RoleFollower}
+	p.proposes(0, b, 1, 7).syncs(0).accepts(1, b, 1, 7).syncs(1).commits(0, b, 1)
+	p.takes(1, core.Event{Action: core.ActInstall, Instance: 1}, func(e *core.Event) { e.Commit = 1 })
+	p.proposes(0, b, 2, 8).syncs(0).accepts(1, b, 2, 8).syncs(1)
+	e := core.Event{Action: core.ActRestart, Promised: b, Role: core.RoleFollower, LostThrough: core.MaxInstance}
 	if change != nil {
 		change(&e)
 	}
+	p.pos[1] = 0
+	p.state[1] = e
+	disk := refine.Disk{ID: p.disks[1], Damaged: damaged}
 	p.found = Earlier(p.found, p.s.Restarted(1, disk, p.now, append([]core.Event{e}, held...)))
 	return p
 }
@@ -235,5 +242,27 @@ func TestRestart_OfAReplacedDiskNeedsAQuarantine(t *testing.T) {
 	p, _ := elected()
 	p.s.Wiped(1)
 	found := []core.Event{{Action: core.ActRestart, Role: core.RoleFollower, Period: time.Second}}
-	require.Contains(t, p.s.Restarted(1, refine.Disk{Member: 2}, p.now, found).Text, "The quarantine outlasts")
+	require.Contains(t, p.s.Restarted(1, refine.Disk{ID: p.disks[1]}, p.now, found).Text, "The quarantine outlasts")
+}
+
+// A learner derives its promise from the entries that it has copied, and loses it when a snapshot replaces them. That
+// is harmless until it has entered the epoch in which it votes, even if its admission is already chosen.
+func TestRestart_OnlyAVoterMustKeepThePromiseThatItHasDerived(t *testing.T) {
+	for _, votes := range []bool{false, true} {
+		b := Ballot(1, 1)
+		p := enactWithDelta(2).campaigns(0, 1, b, 1).leads(0, b, 0b011)
+		if !votes {
+			p.s.Wiped(2)
+			p.disks[2] = core.Incarnation{4}
+			p.restarts(2, core.Ballot{})
+		}
+		p.changes(1, 3, 4, 1, 2, 4)
+		p.proposes(0, b, 1, 7).syncs(0).accepts(1, b, 1, 7).syncs(1).commits(0, b, 1).copies(2, b)
+		p.restarts(2, b, core.Event{Action: core.ActHeld, Ballot: b, Instance: 1, ValueHash: 7})
+		require.Nil(t, p.found)
+		installed := []core.Event{{Action: core.ActRestart, Commit: 1, Role: core.RoleLearner}}
+		found := p.s.Restarted(2, refine.Disk{ID: p.disks[2], Checkpoint: 1}, p.now, installed)
+		require.Equal(t, votes, found != nil)
+		require.True(t, found == nil || strings.Contains(found.Text, "The recovered promise"))
+	}
 }

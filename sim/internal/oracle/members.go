@@ -21,6 +21,9 @@ type Configuration struct {
 	Seats  core.SeatSet
 }
 
+// A ChangeHook is called for each newly chosen configuration, with the membership entry that has caused it.
+type ChangeHook func(*Configuration, *core.Membership)
+
 // Majority reports whether seats contains more than half of the voters.
 func (c *Configuration) Majority(seats core.SeatSet) bool {
 	return 2*(seats&c.Seats).Len() > c.Seats.Len()

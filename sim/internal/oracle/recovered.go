@@ -102,10 +102,8 @@ func (g *ChosenLog) SharedWith(other *ChosenLog) (i core.Instance) {
 }
 
 // StartAfter turns the initial state of the check into that of a recovered cluster, which starts
-// with the given commit index. ids is as for Changed.
-func (s *Steps) StartAfter(commit core.Instance, ids []core.MemberID) {
-	s.run.StartAfter(commit, ids)
-}
+// with the given commit index.
+func (s *Steps) StartAfter(commit core.Instance) { s.run.StartAfter(commit) }
 
 // StartAfter exempts the instances through i, which a recovered cluster has inherited.
 func (l *Locality) StartAfter(i core.Instance) { l.through = i }

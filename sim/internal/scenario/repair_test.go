@@ -34,9 +34,8 @@ func (r *repairSteps) await(t *testing.T, s *stage.Stage, action core.Action) co
 	return r.latest[action]
 }
 
-// withConcealedCommit returns a stage in which all nodes have accepted the last instance, and only the log of the
-// master m records that it is chosen. The other nodes are down.
-func withConcealedCommit(t *testing.T, nodes int) (s *stage.Stage, steps *repairSteps, m *cluster.Node, last core.Instance) {
+// bootForRepair returns a stage whose master m has committed a few updates, each in its own batch.
+func bootForRepair(t *testing.T, nodes int) (s *stage.Stage, steps *repairSteps, m *cluster.Node) {
 	t.Helper()
 	o := stage.Options(nodes)
 	withoutCheckpoints(nodes)(&o)
@@ -47,18 +46,32 @@ func withConcealedCommit(t *testing.T, nodes int) (s *stage.Stage, steps *repair
 	require.NotNil(t, m, s.Problem)
 	writeSingly(s, m, 5)
 	s.Wait(5)
-	last = s.Status(m).Commit + 1
+	return s, steps, m
+}
+
+// withConcealedCommit returns a stage in which all nodes have accepted the last instance, and only the log of the
+// master m records that it is chosen. The other nodes are down.
+func withConcealedCommit(t *testing.T, nodes int) (s *stage.Stage, steps *repairSteps, m *cluster.Node, last core.Instance) {
+	t.Helper()
+	s, steps, m = bootForRepair(t, nodes)
+	last = commitSecretly(s, m)
+	for _, n := range s.Others(m) {
+		s.Crash(n)
+	}
+	awaitSyncMarkers(s)
+	return s, steps, m, last
+}
+
+// commitSecretly commits an update, of which the followers learn only the proposal. It returns the instance.
+func commitSecretly(s *stage.Stage, m *cluster.Node) core.Instance {
+	last := s.Status(m).Commit + 1
 	s.Net.Drop = func(_, _ core.Seat, msg core.Message) bool {
 		accept, ok := msg.(*core.Accept)
 		return ok && accept.Commit >= last || isOneOf(msg, core.KindHeartbeat, core.KindChosen, core.KindEntries)
 	}
 	writeSingly(s, m, 1)
 	s.Wait(1)
-	for _, n := range s.Others(m) {
-		s.Crash(n)
-	}
-	awaitSyncMarkers(s)
-	return s, steps, m, last
+	return last
 }
 
 func isOneOf(msg core.Message, kinds ...core.MessageKind) bool {
@@ -94,9 +107,12 @@ func TestRepair_APeerCommitsItsEntryOfTheLostBallot(t *testing.T) {
 	expectRecovery(t, s, s.Others(m)[1])
 }
 
-// The lost batch may have had any ballot up to the promise, which is above the ballot of the peer's entry.
-func TestRepair_AVoterOfEveryQuorumCommitsItsEntryBelowTheBound(t *testing.T) {
-	s, steps, m, last := withConcealedCommit(t, 2)
+// withHighBound is like withConcealedCommit, but m has then made a higher promise and lost the batch with the last
+// instance. That batch may have had any ballot up to the promise, which is above the ballot of the peer's entry. Only m
+// and the peer are running, and they cannot elect a master.
+func withHighBound(t *testing.T, nodes int) (s *stage.Stage, steps *repairSteps, m *cluster.Node) {
+	t.Helper()
+	s, steps, m, last := withConcealedCommit(t, nodes)
 	peer := s.Others(m)[0]
 	dropKinds(s, core.KindAccept, core.KindHeartbeat, core.KindChosen, core.KindEntries, core.KindPromise)
 	s.StartNode(peer)
@@ -108,6 +124,94 @@ func TestRepair_AVoterOfEveryQuorumCommitsItsEntryBelowTheBound(t *testing.T) {
 	dropKinds(s, core.KindPreVote)
 	s.StartNode(m)
 	s.StartNode(peer)
+	return s, steps, m
+}
+
+// expectNoCommit lets a node report a loss repeatedly, and requires that the given peer commits nothing in response.
+func expectNoCommit(t *testing.T, s *stage.Stage, steps *repairSteps, peer *cluster.Node) {
+	t.Helper()
+	steps.await(t, s, core.ActSendLoss)
+	s.Wait(10)
+	require.True(t, s.OK(), s.Problem)
+	require.True(t, peer.IsRunning())
+	require.Zero(t, steps.latest[core.ActHearLoss])
+}
+
+func TestRepair_APeerDoesNotCommitItsEntryBelowTheBound(t *testing.T) {
+	s, steps, m := withHighBound(t, 3)
+	expectNoCommit(t, s, steps, s.Others(m)[0])
+	expectRecovery(t, s, s.Others(m)[1])
+}
+
+func TestRepair_APeerIgnoresTheLossOfAnotherInstance(t *testing.T) {
+	s, steps, m, last := withConcealedCommit(t, 3)
+	s.Crash(m)
+	destroy(s, m, last-3, 1)
+	dropKinds(s, core.KindPreVote, core.KindEntries)
+	s.StartNode(m)
+	s.StartNode(s.Others(m)[0])
+	expectNoCommit(t, s, steps, s.Others(m)[0])
+	expectRecovery(t, s, s.Others(m)[1])
+}
+
+func TestRepair_AVoterOfEveryQuorumDoesNotCommitALostEntry(t *testing.T) {
+	s, steps, m := bootForRepair(t, 2)
+	peer := s.Others(m)[0]
+	last := commitSecretly(s, m)
+	cut := s.CutOff(m)
+	awaitSyncMarkers(s)
+	for _, n := range s.Nodes {
+		s.Crash(n)
+		destroy(s, n, last, 1)
+	}
+	s.EndCut(cut)
+	s.StartNode(m)
+	s.StartNode(peer)
+	expectNoCommit(t, s, steps, peer)
+}
+
+func TestRepair_AnUndecidedEntryAfterAGapIsNotCommitted(t *testing.T) {
+	s, steps, m, last := withConcealedCommit(t, 3)
+	damaged := s.Others(m)[0]
+	s.Crash(m)
+	destroy(s, damaged, last-3, 1)
+	s.StartNode(damaged)
+	s.StartNode(s.Others(m)[1])
+	s.Net.Drop = func(_, _ core.Seat, msg core.Message) bool {
+		if entries, ok := msg.(*core.Entries); ok {
+			entries.Entries = entries.Entries[:1] // leaves the later entries to the node's own log
+		}
+		return isOneOf(msg, core.KindPreVote)
+	}
+	s.Wait(30)
+	require.True(t, s.OK(), s.Problem)
+	require.Equal(t, last-1, steps.latest[core.ActSalvage].Instance)
+	require.Equal(t, last-1, s.Status(damaged).Commit)
+	expectRecovery(t, s, m)
+}
+
+// A master proposes an update that reaches no peer, and later replaces it with the barrier of the next master.
+func TestRepair_AnEntryThatALostOneHasReplacedIsNotCommitted(t *testing.T) {
+	s, steps, old := bootForRepair(t, 3)
+	replaced := s.Status(old).Commit + 1
+	cut := s.CutOff(old)
+	s.Write(old, nil)
+	s.AwaitReplacement(old)
+	s.EndCut(cut)
+	s.Wait(30)
+	awaitSyncMarkers(s)
+	require.GreaterOrEqual(t, s.Status(old).Commit, replaced)
+	s.Crash(old)
+	destroy(s, old, replaced, 1)
+	cut = s.CutOff(old)
+	s.StartNode(old)
+	require.Equal(t, replaced, steps.await(t, s, core.ActSendLoss).Instance)
+	s.EndCut(cut)
+	expectRecovery(t, s)
+}
+
+func TestRepair_AVoterOfEveryQuorumCommitsItsEntryBelowTheBound(t *testing.T) {
+	s, steps, _ := withHighBound(t, 2)
 	bound := steps.await(t, s, core.ActHearLoss).Ballot
 	require.True(t, steps.latest[core.ActTake].Ballot.Less(bound))
 	expectRecovery(t, s)

@@ -17,7 +17,7 @@ func (g *generator) actionType(a *subset.Action) {
 		g.field(p)
 	}
 	g.printf("}\n")
-	g.printf("// Name implements [Action].\nfunc (%s) Name() string { return %q }\n", name, a.Name)
+	g.printf("// Index implements [Action].\nfunc (%s) Index() int { return %d }\n", name, slices.Index(g.module.Actions, a))
 
 	g.printf("// Check implements [Action].\nfunc (a %s) Check(s *State) *Rule {", name)
 	for _, guard := range a.Guards {

@@ -41,6 +41,7 @@ func Generate(m *subset.Module) (source []byte, err error) {
 	g.constants()
 	g.state()
 	g.checkInit()
+	g.actionList()
 	g.ruleList()
 	g.meanings()
 	for _, a := range m.Actions {
@@ -239,6 +240,14 @@ func (g *generator) checkInit() {
 			reject("%s must be 0 or FALSE everywhere", u.Variable.Name)
 		}
 	}
+}
+
+func (g *generator) actionList() {
+	g.printf("// ActionNames lists the names of the actions in the module. It must not be modified.\nvar ActionNames = [...]string{")
+	for _, a := range g.module.Actions {
+		g.printf("%q,", a.Name)
+	}
+	g.printf("}\n")
 }
 
 func (g *generator) ruleList() {
