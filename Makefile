@@ -73,7 +73,7 @@ tla: ## Check the TLA+ models, which requires Java and Maven (ARGS="--tier all",
 	@go build -buildvcs=false -o bin/tlacheck ./cmd/tools/tlacheck
 	@bin/tlacheck $(ARGS)
 
-prove: ## Prove the protocol's theorems with Z3, which requires Python with pip (ARGS="--only Commit/ -v", "--cvc5")
+prove: ## Prove the protocol's theorems with Z3, which requires Python with pip (ARGS="--only Commit/ -v", "--cvc5", "--sany")
 	@go run ./cmd/tools/prove $(ARGS)
 
 ##@ Real processes

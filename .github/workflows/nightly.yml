@@ -9,8 +9,8 @@ permissions:
   contents: read
 
 jobs:
-  # Checks the short and nightly TLA+ models, and compares the prover's translation with TLC. The ci
-  # workflow checks only the short models, and only if a change modifies them.
+  # Checks the short and nightly TLA+ models, repeats the proof with its second translation, and compares
+  # the first translation with TLC. The ci workflow checks only the short models, and only if a change modifies them.
   specs:
     runs-on: ubuntu-latest
     timeout-minutes: 75
@@ -25,6 +25,7 @@ jobs:
           java-version: "17"
       - run: make tla
       - run: make tla ARGS="--tier nightly"
+      - run: make prove ARGS=--sany
       - run: go test -count=1 -timeout 0 -tags solvers ./cmd/tools/prove
 
   # The etcd suite is a separate module that is too large to compile for every change. It builds the previous

@@ -51,6 +51,7 @@ func TestEachRuleCanFail(t *testing.T) {
 		{"client links no server", "realnet/client/a.go", own + `realnet"`, "must not link in the server"},
 		{"client links no core", "realnet/client/a.go", own + `core"`, "must not link in the server"},
 		{"only its examples import simtest", "sim/internal/replay/a.go", own + `sim/simtest"`, "only its examples"},
+		{"the second translation of the proof is independent", "cmd/tools/prove/internal/sany/a.go", own + `cmd/tools/prove/internal/smt"`, "share no code"},
 		{"simtest does not link the etcd port", "sim/simtest/a.go", own + `sim/simtest/etcdsim"`, "may not import"},
 		{"import of cmd", "realnet/a.go", own + `cmd/arakoon"`, "must not import cmd"},
 		{"folder without a rule", "util/a.go", own + `core"`, "belongs to no layer"},

@@ -112,9 +112,11 @@ var (
 		"examples may use only the public API, like an application",
 		clientLibrary)
 
+	secondTranslation = newLayer("cmd/tools/prove/internal/sany/...",
+		"the second translation of the proof must share no code with the first")
 	_ = newLayer("cmd/...",
 		"simtest is a library for tests, which no command may link",
-		with(product, models, simulator, documents, clientLibrary, portSupport, adapter, server, etcdServer)...)
+		with(product, models, simulator, documents, clientLibrary, portSupport, adapter, server, etcdServer, secondTranslation)...)
 )
 
 // with returns a new list of the given layers.

@@ -9,6 +9,7 @@
 //	make prove ARGS="--only Commit/ -v"     the obligations and controls of one action
 //	make prove ARGS="--explain no-window"   the counterexample that appears without a rule
 //	make prove ARGS=--cvc5                  the same obligations with a second solver
+//	make prove ARGS=--sany                  the same obligations with a second translation, which needs Java and Maven
 //	make prove ARGS=--generate              write model/proved/module.go
 //
 // The last line of output is a summary. The exit status is 1 if a check failed and 2 if it could not
@@ -21,6 +22,7 @@
 //	solver.go          installing and running the solvers
 //	controls.go        negative controls, each of which removes one rule from the module
 //	counterexample.go  finding counterexamples in finite instances
+//	sany.go            proving the second translation, which package sany derives from the official parser
 //	generate.go        writing the Go translation of the module
 package main
 
@@ -62,6 +64,7 @@ func main() {
 	})
 	flag.StringVar(&p.explain, "explain", "", "print the counterexample that appears without the `rule`")
 	flag.BoolVar(&p.second, "cvc5", false, "give the obligations to cvc5, and fail if it contradicts one or confirms fewer than 90%")
+	flag.BoolVar(&p.sany, "sany", false, "prove a second translation, which is based on the official TLA+ parser and needs Java")
 	flag.BoolVar(&p.generate, "generate", false, "write "+generatedPath)
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -82,6 +85,7 @@ type prover struct {
 	only                      *regexp.Regexp
 	explain                   string
 	verbose, second, generate bool
+	sany                      bool
 	tour                      []string
 
 	module *subset.Module
@@ -101,7 +105,7 @@ func readModule(path string) (*subset.Module, error) {
 }
 
 func (p *prover) run(ctx context.Context) (err error) {
-	if p.jobs < 1 || flag.NArg() > 0 {
+	if p.jobs < 1 || flag.NArg() > 0 || p.sany && (p.second || p.generate || p.explain != "") {
 		return errors.New("invalid arguments. Next: run with --help for usage")
 	}
 	if p.module, err = readModule(modulePath); err != nil {
@@ -115,6 +119,9 @@ func (p *prover) run(ctx context.Context) (err error) {
 	}
 	if p.z3, err = findZ3(ctx); err != nil {
 		return err
+	}
+	if p.sany {
+		return p.proveWithSANY(ctx, modulePath)
 	}
 	if p.explain != "" {
 		return p.explainRule(ctx)

@@ -1,4 +1,4 @@
-// Package tlc locates Java and the jar that contains the model checker TLC.
+// Package tlc locates Java and the jar that contains the model checker TLC and the parser SANY.
 package tlc
 
 import (
