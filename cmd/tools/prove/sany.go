@@ -108,6 +108,18 @@ func (p *prover) sameObligations(all []*sanyObligation) bool {
 	return same
 }
 
+// sanyStrategies also repeats the cheapest strategy with other random seeds. The strategies and lemmas
+// are tuned for the first translation, and whether Z3 finds a difficult proof within its limit depends
+// on details such as the order of terms.
+var sanyStrategies = slices.Concat(strategies[:quickAttempts], reseeded(strategies[0], 20), strategies[quickAttempts:])
+
+func reseeded(s strategy, count int) (all []strategy) {
+	for seed := 1; seed <= count; seed++ {
+		all = append(all, strategy{s.steps, append(slices.Clone(s.options), fmt.Sprint("smt.random_seed ", seed))})
+	}
+	return all
+}
+
 // A sanyObligation is an obligation of the second translation.
 type sanyObligation struct {
 	step sany.Step
@@ -125,7 +137,7 @@ type proof struct {
 func newSANYObligation(ctx context.Context, z3 solver, step sany.Step, goal sany.Formula) *sanyObligation {
 	o := &sanyObligation{step: step, goal: goal}
 	o.prove = sync.OnceValues(func() (proof, error) {
-		result, attempts, err := z3.prove(ctx, o.script(step), strategies)
+		result, attempts, err := z3.prove(ctx, o.script(step), sanyStrategies)
 		return proof{result, attempts}, err
 	})
 	return o
@@ -179,8 +191,8 @@ func sanyControls(ctx context.Context, z3 solver, step sany.Step, own []*sanyObl
 
 // requireFailure looks for an obligation that a strategy proves for its own step, but not for the weakened one.
 func requireFailure(ctx context.Context, z3 solver, weakened sany.Step, own []*sanyObligation) (outcome, error) {
-	// The obligations that need the later, more expensive strategies come last.
-	for k := range strategies {
+	// The difficult obligations come last, because they take longer and may fail by chance.
+	for k := range sanyStrategies {
 		for _, o := range own {
 			intact, err := o.prove()
 			if err != nil {
@@ -189,7 +201,7 @@ func requireFailure(ctx context.Context, z3 solver, weakened sany.Step, own []*s
 			if intact != (proof{unsat, k + 1}) {
 				continue
 			}
-			result, _, err := z3.prove(ctx, o.script(weakened), strategies[k:k+1])
+			result, _, err := z3.prove(ctx, o.script(weakened), sanyStrategies[k:k+1])
 			if result != unsat {
 				return outcome{false, fmt.Sprintf("without this guard, Z3 returns %s for %s", result, o)}, err
 			}
