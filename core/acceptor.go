@@ -375,7 +375,8 @@ func (n *Node) unpark(b Ballot) {
 // committed, and a crash could then erase it from part of the quorum.
 //
 // An Accept for an instance that is already committed here gets a Chosen response. Without that
-// response, a new master could wait forever for the vote (TLA+ model LVMUT_ignorebehind).
+// response, a new master could wait forever for the vote (TLA+ model
+// TLogLive/bug-old-accept-ignored).
 func (n *Node) replyToAccept(from Seat, m *Accept) {
 	if m.From <= n.learner.commit {
 		n.send(from, &Chosen{B: m.B, Commit: n.learner.commit})

@@ -2,7 +2,7 @@ package core
 
 import "math"
 
-// This file implements the transition from one set of voters to the next (tla/TLogSwitch.tla, and
+// This file implements the transition from one set of voters to the next (tla/TLogProof.tla, and
 // Paxos Made Simple, section 3). A change that is chosen at instance j takes effect at the boundary
 // j+delta:
 //
@@ -60,8 +60,8 @@ func (n *Node) boundary() Instance {
 // known to be decided by the voters that elected this node.
 //
 // Later instances may be decided by a different set of voters. Majorities of the two sets need not
-// overlap, so proposing there could let two different values be chosen (TLA+ models SWMUT_window3
-// and SWMUT_goeson).
+// overlap, so proposing there could let two different values be chosen
+// (TLogProof rules no-window and boundary-ignored).
 func (n *Node) proposable() Instance {
 	return min(n.learner.commit+n.identity.genesis.ChangeDelay(), n.boundary()-1)
 }
@@ -113,7 +113,7 @@ func (n *Node) acceptsNoops(commit Instance) bool {
 //
 // It must run in the same Step, so that the master's lease is revoked before the new commit index
 // is sent to any peer. Otherwise the new voters could elect a master and commit updates while the
-// old master still served reads (TLA+ model SWMUT_lease).
+// old master still served reads (TLogProof rule lease-goes-on).
 //
 // A faulty peer can alter the voters within an epoch, through a snapshot or the first membership
 // entry. That ends the ballot too, because this node's role may depend on a member ID that it has lost.

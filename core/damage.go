@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// This file implements recovery from log corruption (tla/TLogRepair.tla, and the repair actions of
+// This file implements recovery from log corruption (the action Restart and the repair actions of
 // tla/TLogProof.tla). Corruption can destroy accepted entries but not the promise, which is repeated
 // in every batch header. A voter with a corrupt log therefore keeps its member ID, and recovers in
 // two stages.

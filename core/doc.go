@@ -146,8 +146,8 @@
 // is applied ([Node.LeaseEnd]).
 //
 // In comments, "spec: X" names an action of the TLA+ specification in tla/. Names such as
-// LVMUT_leadbehind refer to models in tla/models that omit the rule being described and therefore
-// fail.
+// TLogLive/bug-lead-behind refer to models in tla/models that omit the rule being described and
+// therefore fail. "TLogProof rule X" names a guard in tla/TLogProof.tla that the proof needs.
 //
 // tour_test.go shows how a single node responds to each input. testdata/conversations contains
 // message transcripts of several scenarios. DESIGN.md explains the design decisions and the

@@ -332,8 +332,8 @@ func (n *Node) addPromise(seat Seat, entries []Entry, lost []Unknown) {
 
 // onBehind abandons the campaign, because a node that lacks chosen entries cannot become master.
 // The node campaigns again once it has caught up, or after a timeout in case the peer has failed
-// (TLA+ model LVMUT_leadbehind). The campaign continues if the peer has already proved unable to
-// deliver the entries.
+// (TLA+ model TLogLive/bug-lead-behind). The campaign continues if the peer has already proved
+// unable to deliver the entries.
 func (n *Node) onBehind(from Seat, m *Behind) {
 	n.notePeerCommit(from, m.Commit)
 	campaigning := n.proposer.role == RolePreCandidate && m.B == n.election.preVoteBallot || n.proposer.role == RoleCandidate && m.B == n.proposer.ballot

@@ -6,7 +6,7 @@ import (
 )
 
 // This file implements leadership transfer, in which a master lets another node take over without
-// waiting for the lease to expire (Release in tla/TLogLease.tla).
+// waiting for the lease to expire (HandOver, Release and Drop in tla/TLogProof.tla).
 //
 // Safety depends on the order of the steps. The master first stops accepting proposals and waits
 // until the successor holds every chosen entry. It then revokes its lease and permanently leaves
@@ -257,8 +257,8 @@ func (n *Node) releaseWake() Time {
 // ballot, and prevents further grants in b.
 //
 // A grant for any other ballot is kept. Otherwise a delayed Release could cancel the grant to the
-// successor, and a third node could be elected while the successor still serves reads (TLA+ model
-// LSMUT_dropany).
+// successor, and a third node could be elected while the successor still serves reads
+// (TLogProof rule release-drops-any-grant).
 func (n *Node) dropGrant(b Ballot) {
 	if n.lease.released.Less(b) {
 		n.lease.released = b
@@ -271,7 +271,7 @@ func (n *Node) dropGrant(b Ballot) {
 }
 
 // onRelease drops this acceptor's lease grant after the master has stepped down to transfer
-// leadership (spec: Drop). If this node was following that master, it delays its own campaign by a
+// leadership (spec: Release). If this node was following that master, it delays its own campaign by a
 // quarter of a lease period so that the successor can take over.
 func (n *Node) onRelease(from Seat, m *Release) {
 	n.dropGrant(m.B)

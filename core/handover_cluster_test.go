@@ -127,9 +127,10 @@ func TestHandOver_ClientsUnderLoadSeeNoFailure(t *testing.T) {
 	}
 }
 
-// This is the scenario of LSMUT_dropany. The third node receives the Release only after its grant
-// to the successor, which is then partitioned. The old master receives nothing from the successor
-// and campaigns as soon as it may. The third node must reject it until that lease has expired.
+// This scenario needs TLogProof rule release-drops-any-grant. The third node receives the Release
+// only after its grant to the successor, which is then partitioned. The old master receives nothing
+// from the successor and campaigns as soon as it may. The third node must reject it until that lease
+// has expired.
 func TestHandOver_ALateReleaseDoesNotDropTheSuccessorsGrants(t *testing.T) {
 	c := newCluster(t, 3)
 	old := c.elect().cfg.Self

@@ -289,7 +289,7 @@ func (n *Node) onIdentity(env *Envelope, m *Identity) {
 //
 // The report must be addressed to this node's current disk (see addressedToThisDisk). A delayed
 // report to an earlier disk may come from a voter that has since joined a cluster. Counting it
-// could create a second cluster with a conflicting log (TLA+ model IDMUT_staleblank).
+// could create a second cluster with a conflicting log (TLA+ model TLogIdentity/bug-stale-blank).
 //
 // With etcd's rules, the voter must also advertise the configured address. Another new cluster may use the same names.
 func (n *Node) noteBlank(env *Envelope, voters uint64) {

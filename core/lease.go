@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// lease holds both sides of the master lease (spec TLogLease): the grant that this node has made as
+// lease holds both sides of the master lease (spec: TLogProof): the grant that this node has made as
 // an acceptor, and the lease that it holds as master. All times come from the local monotonic
 // clock. Timestamps from different nodes are never compared.
 type lease struct {
@@ -159,7 +159,7 @@ func (n *Node) heartbeat() {
 //
 // b must be the promised ballot. If the period were lowered for a delayed request of a lower ballot,
 // or to this node's configured period, a restart could end the quarantine while the master still
-// serves reads (TLA+ models LSMUT_lowerstale and LSMUT_lowerown).
+// serves reads (TLogProof rules grant-ignores-promise and period-lowered-early).
 func (n *Node) grantTo(b Ballot, period time.Duration) {
 	assert(b == n.acceptor.promised, "a lease is granted only in the promised ballot")
 	assert(period <= MaxLease, "no grant exceeds the longest lease period")

@@ -44,7 +44,7 @@ type Change struct {
 	Added   Member // voter to add, if its Name is not empty
 }
 
-// Membership lists the nodes that belong to a cluster (Conf in the TLogSwitch spec). The genesis
+// Membership lists the nodes that belong to a cluster (voters in the TLogProof spec). The genesis
 // defines the initial membership, and each KindMembers entry contains a complete replacement. The
 // slices are shared and must not be modified.
 type Membership struct {

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// This file implements the candidate's rule for promises that report lost entries (spec: Decide in
-// tla/TLogRepair.tla), and reports the instance that blocks the cluster if the rule cannot decide.
+// This file implements the candidate's rule for promises that report lost entries (spec: Propose in
+// tla/TLogProof.tla), and reports the instance that blocks the cluster if the rule cannot decide.
 
 // entryAt returns the element of entries for instance i, or the zero Entry if there is none.
 func entryAt(entries []Entry, i Instance) Entry {
@@ -53,7 +53,7 @@ func (m *Promise) wellFormed() bool {
 //     majority. Any chosen value then has an intact copy among them.
 //
 // Otherwise the lost entry may be the only trace of a chosen value, and the candidate must wait for
-// more promises (TLA+ models RPMUT_empty and RPMUT_anyreport).
+// more promises (TLogProof rules gap-filled-blindly and any-report).
 //
 // Logs have no gaps. If no promise has an intact entry for a decided instance, nothing is chosen
 // there or at any later instance, and decide removes the later entries from the promises.

@@ -30,7 +30,7 @@ func (c claim) outranks(other claim) bool {
 }
 
 // yieldsTo is also true for two equal claims without updates. A notice would stop the other nodes of the same history,
-// which may hold an update that this one has yet to receive (TLA+ model HIMUT_tiestops).
+// which may hold an update that this one has yet to receive (TLA+ model TLogHistories/bug-tie-stops).
 func (c claim) yieldsTo(other claim) bool { return !c.updates && !c.outranks(other) }
 
 // Yielded reports whether this node is obsolete because another history continues instead of its own, which had
@@ -124,7 +124,7 @@ func siblingClaim(env *Envelope, other *Genesis) claim {
 //
 // That is the state after an operator has corrected a mistaken recovery, and has started its survivor again. The
 // former voters could join either cluster. If they chose this one, the sibling would yield with the only copy of
-// acknowledged updates (TLA+ model FOMUT_lesserstays).
+// acknowledged updates (TLA+ model TLogFounding/bug-lesser-survivor-stays).
 func (n *Node) keptLessThan(sibling *Genesis) bool {
 	own := n.identity.genesis
 	isSurvivor := n.Forming() && n.members.founder().Name == n.NameOf(n.cfg.Self)

@@ -354,8 +354,7 @@ Honoured ==
 (* Every entry that nodes exchange during catch-up contains the chosen value. *)
 KnownChosen == \A e \in known : e[3] \in ChosenAt(e[1])
 
-(* Reachability checks. TLC must find a violation of each of these in the corresponding COWIT *)
-(* model.                                                                                     *)
+(* Reachability checks. For each of these, TLC must find a violation in one model. *)
 NeverTaken     == \A n \in Node : com[n] > 0 => \E m \in p2b : m[1] = n
 NeverDropped   == \A n \in Node : lease[n] > 0 /\ mb[n] = 2 => 1 \notin rel
 NeverFollowed  == \A n \in Node :

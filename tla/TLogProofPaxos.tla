@@ -1,12 +1,22 @@
 --------------------------- MODULE TLogProofPaxos ----------------------------
 (*************************************************************************************************)
-(* The tie from TLogPaxos to TLogProof. TLogProofTie describes the method.                       *)
+(* The tie from TLogPaxos to TLogProof. It checks that each step of TLogPaxos corresponds to a   *)
+(* sequence of steps of TLogProof.                                                               *)
+(*                                                                                               *)
+(* The tie has the variables of both modules. Each step of TLogPaxos fills a queue with actions  *)
+(* of TLogProof, which then run one at a time. The invariant Allowed requires each of them to be *)
+(* enabled. The last item in the queue is Compare, at which the tie requires the variables of    *)
+(* the two modules to correspond.                                                                *)
 (*                                                                                               *)
 (* One kind of step is not a behaviour of TLogProof (see LowersEntry). The negative controls     *)
 (* use the injected bugs "stale-promise", "commit-older-ballot", "quarantine-skipped" and        *)
 (* "reads-before-barrier" of TLogPaxos.                                                          *)
 (*************************************************************************************************)
-EXTENDS TLogProofTie
+EXTENDS TLogProof, FiniteSets, Sequences, TLC
+
+(* The names of the rules of TLogProof that TLogPaxos is known to break. The tie leaves out the  *)
+(* steps that break them. For each rule, one model shows such a step.                            *)
+CONSTANT Omitted
 
 CONSTANTS Voter, Zones, Standing, MaxBallot, MaxInst, Window, Crasher, SplitSync, HoleFree,
           MaxCrash, MaxSnap, LeaseM, LeaseA, Drift, MaxRound, Bug
@@ -16,6 +26,11 @@ VARIABLES pro, oldLog, com, snap, dpro, dlog, out, ph, mb, bar, lease, lrem, lrn
 
 old == <<pro, oldLog, com, snap, dpro, dlog, out, ph, mb, bar, lease, lrem, lrnd, oldGrant,
          p1a, p1b, p2a, p2b, cmt, lreq, lack, seen, ncr, nsn>>
+
+(* Each item is a tuple of the name of an action and its arguments. *)
+VARIABLE queue
+
+proved == <<consensus, hardState, leases, reads>>
 
 Old == INSTANCE TLogPaxos WITH log <- oldLog, grant <- oldGrant
 
@@ -36,6 +51,55 @@ TiePeriod == [b \in TieBallot |-> Max(0, 2 * (LeaseM + Drift) - 1)]
 TieDelta == MaxInst
 TieBoundary == [i \in TieInst |-> [v \in TieValue |-> 0]]
 TieQuorums == [v \in TieValue |-> Old!Majorities(Voter)]
+
+------------------------------------------------------------------------------
+(* The queue. *)
+
+MaxOf(S) == CHOOSE x \in S : \A y \in S : y <= x
+When(condition, items) == IF condition THEN items ELSE <<>>
+
+(* The items for the numbers from first to last, in ascending order. *)
+InOrder(first, last, Item(_)) == [k \in 1..(last - first + 1) |-> Item(first + k - 1)]
+
+(* The concatenation of a set of sequences, in any order. *)
+RECURSIVE InAnyOrder(_)
+InAnyOrder(S) == IF S = {} THEN <<>> ELSE LET s == CHOOSE s \in S : TRUE IN s \o InAnyOrder(S \ {s})
+
+(* The actions with which node n grants the request t of ballot b until the time end. *)
+GrantAndSend(n, b, t, end) ==
+  <<<<"LeaseGrant", n, b, t, end>>, <<"SyncHardState", n, b, ballotEpoch[b], Period[b]>>, <<"SendGrant", n, b, t>>>>
+
+Do(s) ==
+  CASE s[1] = "StartElection" -> StartElection(s[2], s[3])
+    [] s[1] = "Promise"       -> Promise(s[2], s[3])
+    [] s[1] = "BecomeMaster"  -> BecomeMaster(s[2], s[3], s[4])
+    [] s[1] = "Follow"        -> Follow(s[2], s[3])
+    [] s[1] = "Propose"       -> Propose(s[2], s[3], s[4], s[5])
+    [] s[1] = "Accept"        -> Accept(s[2], s[3], s[4], s[5])
+    [] s[1] = "Commit"        -> Commit(s[2], s[3], s[4])
+    [] s[1] = "LearnCommit"   -> LearnCommit(s[2], s[3], s[4])
+    [] s[1] = "Send"          -> Send(s[2], s[3])
+    [] s[1] = "Take"          -> Take(s[2], s[3], s[4], s[5])
+    [] s[1] = "Collapse"      -> Collapse(s[2], s[3])
+    [] s[1] = "Install"       -> Install(s[2], s[3])
+    [] s[1] = "SyncEntry"     -> SyncEntry(s[2], s[3], s[4])
+    [] s[1] = "SyncHardState" -> SyncHardState(s[2], s[3], s[4], s[5])
+    [] s[1] = "Restart"       -> Restart(s[2], s[3], s[4], s[5], s[6], s[7], s[8], s[9])
+    [] s[1] = "Tick"          -> Tick([n \in Node |-> clock[n] + s[2]])
+    [] s[1] = "LeaseRequest"  -> LeaseRequest(s[2], s[3])
+    [] s[1] = "LeaseGrant"    -> LeaseGrant(s[2], s[3], s[4], s[5])
+    [] s[1] = "SendGrant"     -> SendGrant(s[2], s[3], s[4])
+    [] s[1] = "LeaseHold"     -> LeaseHold(s[2], s[3], s[4])
+    [] s[1] = "Read"          -> Read(s[2])
+    [] s[1] = "Compare"       -> UNCHANGED proved
+    [] OTHER                  -> FALSE
+
+Enqueue(items) == queue' = Append(items, <<"Compare">>) /\ UNCHANGED proved
+Dequeue == queue # <<>> /\ Do(Head(queue)) /\ queue' = Tail(queue)
+Comparing == queue = <<<<"Compare">>>>
+
+Allowed ==
+  IF queue = <<>> \/ ENABLED Do(Head(queue)) THEN TRUE ELSE Print("Refused: " \o ToString(Head(queue)), FALSE)
 
 ------------------------------------------------------------------------------
 (* The actions of TLogProof for each step of TLogPaxos. *)
@@ -113,7 +177,11 @@ Proved == Dequeue /\ UNCHANGED old
 
 TieInit == Init /\ Old!Init /\ queue = <<<<"Compare">>>>
 TieNext == Bounded \/ Proved
-TieView == ViewOf(old)
+
+(* TLogProof records more history than TLogPaxos, and its clocks never stop. With this view, TLC *)
+(* checks every step from every reachable state of TLogPaxos, but only with the history of the   *)
+(* first behaviour that has reached the state. The random walks cover other histories.           *)
+TieView == IF queue = <<>> THEN <<old>> ELSE <<old, queue, proved>>
 
 ------------------------------------------------------------------------------
 SameState == Comparing =>

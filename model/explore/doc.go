@@ -35,7 +35,7 @@
 // allows more behaviours than real clocks do. Waits that prevent a node from acting, such as
 // grants, quarantines and abstentions, have always expired. The explorer therefore shows that
 // agreement holds without relying on clocks, as it must. It shows nothing about leases and reads,
-// which are covered by TLogLease and the simulator. Random jitter is constant. The cluster starts
+// which are covered by TLogProof and the simulator. Random jitter is constant. The cluster starts
 // out bootstrapped: every node has the genesis and knows that the others have adopted it.
 //
 // # Performance

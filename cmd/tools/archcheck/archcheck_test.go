@@ -161,13 +161,14 @@ func TestEveryLimitHasItsTest(t *testing.T) {
 
 // TestCitationsMustExist checks which references are recognized and which targets are accepted.
 func TestCitationsMustExist(t *testing.T) {
-	c := &repoIndex{files: map[string]bool{"core/a.go": true, "a.go": true, "docs/x.md": true, "LVMUT_x": true, "core/tlog": true}, tests: " TestAccept_Replaces"}
+	c := &repoIndex{files: map[string]bool{"core/a.go": true, "a.go": true, "docs/x.md": true, "tla/models/TLogLive/bug-x.cfg": true, "core/tlog": true}, tests: " TestAccept_Replaces"}
+	c.proof = `\* Rule a-b, c-d: The node is master.`
 	page := snippet(t, "docs/x.md", "# Two words, one heading\n")
 	c.texts = map[string]*source{"docs/x.md": page, "Makefile": snippet(t, "Makefile", "\nbuild: ## compile\n")}
-	for _, alive := range []string{"core/a.go", "a.go", "../core/a.go", "TestAccept", "LVMUT_x", "[x](x.md#two-words-one-heading)", "NAME.cfg", "core/tlog", "`make build`", "make sure"} {
+	for _, alive := range []string{"core/a.go", "a.go", "../core/a.go", "TestAccept", "TLogLive/bug-x", "TLogProof rules a-b and c-d", "[x](x.md#two-words-one-heading)", "NAME.cfg", "core/tlog", "`make build`", "make sure"} {
 		require.Empty(t, c.checkCitations(snippet(t, "docs/y.md", alive)), alive)
 	}
-	for _, dead := range []string{"core/b.go", "TestRefuse", "LVMUT_y", "[x](x.md#three)", "[x](z)", "DESIGN" + " 4.10", "M" + "103", "K" + "3", "core/wal", "`make gone`"} {
+	for _, dead := range []string{"core/b.go", "TestRefuse", "TLogLive/bug-y", "TLogProof rule a", "TLogProof rules a-b and e-f", "[x](x.md#three)", "[x](z)", "DESIGN" + " 4.10", "M" + "103", "K" + "3", "core/wal", "`make gone`"} {
 		require.NotEmpty(t, c.checkCitations(snippet(t, "core/b.go", "package core\n\n// "+dead)), dead)
 	}
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"io/fs"
+	"os"
 	"path"
 	"path/filepath"
 	"regexp"
@@ -9,7 +10,7 @@ import (
 )
 
 // citations lists the kinds of references that comments and documents may contain, such as file
-// names, test names, TLA+ models and links. The target of every reference must exist in the
+// names, test names, TLA+ models, rules of the proof and links. The target of every reference must exist in the
 // repository, because readers cannot follow a stale reference.
 var citations = []struct {
 	pattern *regexp.Regexp // the first capture group is the reference
@@ -17,7 +18,8 @@ var citations = []struct {
 }{
 	{regexp.MustCompile(`([\w./-]*[a-zA-Z]\w*\.(?:go|md|tla|cfg|schedule))\b`), (*repoIndex).file},
 	{regexp.MustCompile(`\b(Test[A-Z]\w*)`), (*repoIndex).test},
-	{regexp.MustCompile(`\b([A-Z]{0,2}MUT_\w+)`), (*repoIndex).model},
+	{regexp.MustCompile(`\b(TLog[A-Z]\w*/[a-z][a-z0-9-]*)`), (*repoIndex).model},
+	{regexp.MustCompile(`\bTLogProof rules? ([a-z][a-z-]*(?: and [a-z]+-[a-z-]+)?)`), (*repoIndex).rules},
 	{regexp.MustCompile(`\]\(([^)\s]+)\)`), (*repoIndex).link},
 	{regexp.MustCompile(`(?:^|[\s"(\x60])(?:\./)?((?:cmd|core|docs|kvstore|model|realnet|sim)(?:/[a-z][\w-]*)+)(?:$|[^\w/.*-]|[./](?:$|\W))`), (*repoIndex).path},
 	// A make target counts as cited in quotes, in backquotes, or at the start of an indented line.
@@ -28,13 +30,18 @@ var citations = []struct {
 
 // repoIndex indexes the files, tests and documents that a citation may refer to.
 type repoIndex struct {
-	files map[string]bool // keyed by path, by base name, and by base name without extension
+	files map[string]bool // keyed by path and by base name
 	tests string          // names of all tests, each preceded by a space
+	proof string          // text of tla/TLogProof.tla
 	texts map[string]*source
 }
 
 func newRepoIndex(root string, tree []*source) (*repoIndex, error) {
-	c := &repoIndex{files: map[string]bool{}, texts: map[string]*source{}}
+	proof, err := os.ReadFile(filepath.Join(root, "tla", "TLogProof.tla"))
+	if err != nil {
+		return nil, err
+	}
+	c := &repoIndex{files: map[string]bool{}, proof: string(proof), texts: map[string]*source{}}
 	declared := regexp.MustCompile(`(?m)^func (Test\w+)`)
 	for _, s := range tree {
 		c.texts[s.Path] = s
@@ -52,7 +59,6 @@ func newRepoIndex(root string, tree []*source) (*repoIndex, error) {
 		rel, err := filepath.Rel(root, name)
 		c.files[filepath.ToSlash(rel)] = true
 		c.files[d.Name()] = true
-		c.files[strings.TrimSuffix(d.Name(), path.Ext(name))] = true
 		return err
 	})
 }
@@ -71,7 +77,17 @@ func (c *repoIndex) test(_ *source, what string) bool {
 	return what == "TestAndSet" || strings.Contains(c.tests, " "+what) // TestAndSet is a client operation, not a test
 }
 
-func (c *repoIndex) model(_ *source, what string) bool { return c.files[what] }
+func (c *repoIndex) model(_ *source, what string) bool { return c.files["tla/models/"+what+".cfg"] }
+
+// rules reports whether the proved module has the cited rules, whose names are separated by "and".
+func (c *repoIndex) rules(_ *source, what string) bool {
+	for name := range strings.SplitSeq(what, " and ") {
+		if !regexp.MustCompile(`Rule (?:[a-z-]+, )*` + name + `[,:]`).MatchString(c.proof) {
+			return false
+		}
+	}
+	return true
+}
 
 // path reports whether a path from the root of the repository exists.
 func (c *repoIndex) path(_ *source, what string) bool { return c.files[what] }

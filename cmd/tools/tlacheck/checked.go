@@ -3,6 +3,7 @@ package main
 import (
 	"crypto/sha256"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -16,7 +17,7 @@ import (
 // would give the same result.
 const checkedSum = "checked.sum"
 
-// proofPrefix starts the names of the proved module and of its ties. The fingerprint omits them,
+// proofPrefix starts the names of the proved module and of its tie. The fingerprint omits them,
 // because no model of the short tier reads them.
 const proofPrefix = "TLogProof"
 
@@ -28,24 +29,24 @@ const proofPrefix = "TLogProof"
 // the specification is checked on every change by the spec-step check of the simulator and by the
 // tests of this command, one of which runs TLC.
 func fingerprintInputs(dir string) (string, error) {
-	files := []string{filepath.Join(dir, "models.txt")}
-	for _, pattern := range []string{"*.tla", "models/*.cfg"} {
-		found, err := filepath.Glob(filepath.Join(dir, pattern))
+	files := []string{"models.txt"}
+	for _, pattern := range []string{"*.tla", "models/*/*.cfg"} {
+		found, err := fs.Glob(os.DirFS(dir), pattern)
 		if err != nil {
 			return "", err
 		}
 		files = append(files, found...)
 	}
-	files = slices.DeleteFunc(files, func(name string) bool { return strings.HasPrefix(filepath.Base(name), proofPrefix) })
+	files = slices.DeleteFunc(files, func(name string) bool { return strings.HasPrefix(name, proofPrefix) })
 	slices.Sort(files)
 	h := sha256.New()
 	fmt.Fprintln(h, tlc.JarSHA256)
 	for _, name := range files {
-		text, err := os.ReadFile(name)
+		text, err := os.ReadFile(filepath.Join(dir, name))
 		if err != nil {
 			return "", err
 		}
-		fmt.Fprintf(h, "%s %x\n", filepath.Base(name), sha256.Sum256(text))
+		fmt.Fprintf(h, "%s %x\n", name, sha256.Sum256(text))
 	}
 	return fmt.Sprintf("%x", h.Sum(nil)), nil
 }

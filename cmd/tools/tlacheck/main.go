@@ -7,13 +7,13 @@
 // TLA2TOOLS_JAR to use a different jar. TLC writes only to a temporary directory. A successful run
 // of the short tier updates tla/checked.sum.
 //
-//	go run ./cmd/tools/tlacheck                            check the short tier, two models at a time
-//	go run ./cmd/tools/tlacheck --changed                  the same, but only if tla/ has changed
-//	go run ./cmd/tools/tlacheck --tier nightly             check the models that the proof covers, and the ties to it
-//	go run ./cmd/tools/tlacheck --tier all                 check all models
-//	go run ./cmd/tools/tlacheck --only MCtiny --output json
-//	go run ./cmd/tools/tlacheck --only MCtiny --measure    print the line for models.txt
-//	go run ./cmd/tools/tlacheck --traces 100               validate simulator runs against the specification
+//	go run ./cmd/tools/tlacheck                                     check the short tier, two models at a time
+//	go run ./cmd/tools/tlacheck --changed                           the same, but only if tla/ has changed
+//	go run ./cmd/tools/tlacheck --tier nightly                      check the models that the proof covers, and the tie to it
+//	go run ./cmd/tools/tlacheck --tier all                          check all models
+//	go run ./cmd/tools/tlacheck --only TLogPaxos/lease --output json
+//	go run ./cmd/tools/tlacheck --only TLogPaxos/lease --measure    print the line for models.txt
+//	go run ./cmd/tools/tlacheck --traces 100                        validate simulator runs against the specification
 //
 // The last line of output is "models=N passed=N failed=N seconds=S". The exit status is 1 if a
 // model failed and 2 if the check could not be run.
@@ -68,7 +68,7 @@ func main() {
 	var s settings
 	flag.StringVar(&s.dir, "dir", "tla", "`directory` that contains the specifications")
 	flag.StringVar(&s.tier, "tier", tierShort, "tier of models to check: short, nightly, long or all")
-	flag.StringVar(&s.only, "only", "", "check only these comma-separated `models`")
+	flag.StringVar(&s.only, "only", "", "check only these comma-separated `models`, such as TLogPaxos/lease")
 	flag.StringVar(&s.output, "output", "text", "output format: text or json")
 	flag.IntVar(&s.jobs, "jobs", 2, "number of models to check in parallel")
 	flag.IntVar(&s.heapMB, "heap", 2048, "Java heap size per model, in `MiB`")

@@ -4,7 +4,9 @@ import (
 	"bufio"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -29,7 +31,7 @@ const (
 )
 
 // Models in the short tier are checked on every change to the specifications. The nightly tier
-// holds the quick models whose properties the proof covers, and the ties to the proved module. Models
+// holds the quick models whose properties the proof covers, and the tie to the proved module. Models
 // in the long tier are checked only on request.
 const (
 	tierShort   = "short"
@@ -40,8 +42,7 @@ const (
 // model describes a bounded model and its expected result. It corresponds to one line of
 // models.txt.
 type model struct {
-	Name     string // the configuration is in models/NAME.cfg
-	Module   string // the specification is in MODULE.tla
+	Name     string // MODULE/NAME, which is also the path of the configuration below models
 	Tier     string
 	Expect   expectation
 	Property string // property expected to fail, or "-" for none
@@ -54,7 +55,7 @@ type model struct {
 }
 
 // columns is the number of columns in models.txt.
-const columns = 9
+const columns = 8
 
 // readModels parses models.txt. Each line describes one model in whitespace-separated columns, and
 // "#" starts a comment.
@@ -83,8 +84,7 @@ func parseModel(fields []string) (model, error) {
 	if len(fields) != columns {
 		return model{}, fmt.Errorf("got %d columns, want %d", len(fields), columns)
 	}
-	m := model{Name: fields[0], Module: fields[1], Tier: fields[2], Expect: expectation(fields[3]),
-		Property: fields[4], Fault: fields[8]}
+	m := model{Name: fields[0], Tier: fields[1], Expect: expectation(fields[2]), Property: fields[3], Fault: fields[7]}
 	if m.Tier != tierShort && m.Tier != tierNightly && m.Tier != tierLong {
 		return model{}, fmt.Errorf("%s: unknown tier %q", m.Name, m.Tier)
 	}
@@ -99,13 +99,13 @@ func parseModel(fields []string) (model, error) {
 		return model{}, fmt.Errorf("%s: a refuted model must name its injected bug", m.Name)
 	}
 	var err error
-	if m.States, err = strconv.ParseInt(fields[5], 10, 64); err != nil {
+	if m.States, err = strconv.ParseInt(fields[4], 10, 64); err != nil {
 		return model{}, fmt.Errorf("%s: states: %w", m.Name, err)
 	}
-	if m.Depth, err = strconv.Atoi(fields[6]); err != nil {
+	if m.Depth, err = strconv.Atoi(fields[5]); err != nil {
 		return model{}, fmt.Errorf("%s: depth: %w", m.Name, err)
 	}
-	if m.Seconds, err = strconv.Atoi(fields[7]); err != nil {
+	if m.Seconds, err = strconv.Atoi(fields[6]); err != nil {
 		return model{}, fmt.Errorf("%s: seconds: %w", m.Name, err)
 	}
 	return m, nil
@@ -113,8 +113,8 @@ func parseModel(fields []string) (model, error) {
 
 // line formats m as a line of models.txt.
 func (m model) line() string {
-	return fmt.Sprintf("%-26s %-15s %-7s %-8s %-20s %9d %5d %5d %s",
-		m.Name, m.Module, m.Tier, m.Expect, m.Property, m.States, m.Depth, m.Seconds, m.Fault)
+	return fmt.Sprintf("%-55s %-7s %-8s %-27s %7d %5d %5d %s",
+		m.Name, m.Tier, m.Expect, m.Property, m.States, m.Depth, m.Seconds, m.Fault)
 }
 
 // loadModels reads models.txt from dir and verifies that it matches the files in that directory.
@@ -128,34 +128,34 @@ func loadModels(dir string) ([]model, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", f.Name(), err)
 	}
-	files, err := filepath.Glob(filepath.Join(dir, "models", "*.cfg"))
-	if err != nil {
-		return nil, err
-	}
-	return all, matchFiles(dir, all, files)
+	return all, matchFiles(dir, all)
 }
 
 // matchFiles verifies that the files of every listed model exist, and that every configuration file
 // is listed. An unlisted model would never be checked.
-func matchFiles(dir string, all []model, files []string) error {
+func matchFiles(dir string, all []model) error {
 	listed := map[string]bool{}
 	for _, m := range all {
-		listed[m.Name] = true
-		for _, path := range []string{m.config(dir), filepath.Join(dir, m.Module+".tla")} {
-			if _, err := os.Stat(path); err != nil {
+		listed[m.config()] = true
+		for _, name := range []string{m.config(), m.spec()} {
+			if _, err := os.Stat(filepath.Join(dir, name)); err != nil {
 				return fmt.Errorf("model %s: %w", m.Name, err)
 			}
 		}
 	}
-	for _, path := range files {
-		if name := strings.TrimSuffix(filepath.Base(path), ".cfg"); !listed[name] {
-			return fmt.Errorf("%s is not listed in models.txt", path)
+	return fs.WalkDir(os.DirFS(dir), "models", func(name string, _ fs.DirEntry, err error) error {
+		if err == nil && path.Ext(name) == ".cfg" && !listed[name] {
+			return fmt.Errorf("%s is not listed in models.txt", filepath.Join(dir, name))
 		}
-	}
-	return nil
+		return err
+	})
 }
 
-func (m model) config(dir string) string { return filepath.Join(dir, "models", m.Name+".cfg") }
+// config returns the path of the model's configuration, relative to the specifications.
+func (m model) config() string { return "models/" + m.Name + ".cfg" }
+
+// spec returns the file name of the model's module.
+func (m model) spec() string { return path.Dir(m.Name) + ".tla" }
 
 // choose returns the models named in only or, if only is empty, the models of the given tier ("all"
 // selects every tier). The slowest models come first, so that the parallel workers finish at about

@@ -61,7 +61,7 @@ func text(r result) string {
 	if r.Property != "-" {
 		what += " " + r.Property
 	}
-	line := fmt.Sprintf("%s %-26s %-34s states=%d depth=%d seconds=%.1f cpu=%.1f", verdict, r.Name, what,
+	line := fmt.Sprintf("%s %-55s %-34s states=%d depth=%d seconds=%.1f cpu=%.1f", verdict, r.Name, what,
 		r.Outcome.States, r.Outcome.Depth, r.Took.Seconds(), r.CPU.Seconds())
 	if r.Outcome.Refused != "" {
 		line += " refused=" + r.Outcome.Refused

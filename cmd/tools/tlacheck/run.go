@@ -138,11 +138,11 @@ func (c *checker) arguments(m model, folder string) []string {
 		// Transparent huge pages reduce the run time by about a sixth where they are available.
 		"-XX:+IgnoreUnrecognizedVMOptions", "-XX:+UseTransparentHugePages",
 		"-Djava.io.tmpdir="+folder, "-cp", c.jar, "tlc2.TLC", "-tool", "-workers", "1", "-fp", "0", "-seed", "0",
-		"-nowarning", "-metadir", folder, "-config", filepath.Join("models", m.Name+".cfg"))
+		"-nowarning", "-metadir", folder, "-config", m.config())
 	if m.Expect == expectSampled {
 		args = append(args, "-depth", "100", "-simulate", "num="+strconv.FormatInt(m.States, 10))
 	}
-	return append(args, m.Module+".tla")
+	return append(args, m.spec())
 }
 
 // tail returns the last 2000 bytes of TLC's output, for use in error messages.

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"os"
+	"path"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -70,10 +71,10 @@ func TestMismatch_OnlyTheExpectedOutcomePasses(t *testing.T) {
 const header = "# a table\n"
 
 func TestModels_AnIncompleteLineIsRefused(t *testing.T) {
-	line := "A M short refuted Agreement 10 3 1 some-fault\n"
+	line := "M/a short refuted Agreement 10 3 1 some-fault\n"
 	all, err := readModels(strings.NewReader(header + line))
 	require.NoError(t, err)
-	require.Equal(t, []model{{"A", "M", "short", "refuted", "Agreement", 10, 3, 1, "some-fault"}}, all)
+	require.Equal(t, []model{{"M/a", "short", "refuted", "Agreement", 10, 3, 1, "some-fault"}}, all)
 	again, err := readModels(strings.NewReader(all[0].line()))
 	require.NoError(t, err)
 	require.Equal(t, all, again)
@@ -105,17 +106,36 @@ func TestTable_MatchesTheFiles(t *testing.T) {
 	require.NoError(t, err)
 	bug := regexp.MustCompile(`Bug = \{"([a-z-]+)"\}`)
 	for _, m := range all {
-		cfg, err := os.ReadFile(m.config(dir))
+		cfg, err := os.ReadFile(filepath.Join(dir, m.config()))
 		require.NoError(t, err)
 		found := bug.FindSubmatch(cfg)
 		if found == nil {
 			continue // its fault, if any, is in its constants
 		}
 		require.Equal(t, m.Fault, string(found[1]), m.Name)
-		spec, err := os.ReadFile(filepath.Join(dir, m.Module+".tla"))
+		spec, err := os.ReadFile(filepath.Join(dir, m.spec()))
 		require.NoError(t, err)
 		require.Contains(t, string(spec), `"`+m.Fault+`"`, "%s: the spec knows no such fault, so nothing is left out", m.Name)
 	}
+}
+
+func TestTable_NamesStateTheExpectedResult(t *testing.T) {
+	all, err := loadModels(filepath.Join("..", "..", "..", "tla"))
+	require.NoError(t, err)
+	for _, m := range all {
+		name := path.Base(m.Name)
+		require.Equal(t, m.Expect == expectRefuted, strings.HasPrefix(name, "bug-"+m.Fault), m.Name)
+		require.Equal(t, m.Expect == expectReached, strings.HasPrefix(name, "reaches-"), m.Name)
+		require.Equal(t, m.Expect == expectSampled, strings.HasPrefix(name, "random-"), m.Name)
+	}
+}
+
+func TestTable_AnUnlistedModelIsRefused(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, os.CopyFS(dir, os.DirFS(filepath.Join("..", "..", "..", "tla"))))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "models", "TLogPaxos", "unlisted.cfg"), nil, 0o600))
+	_, err := loadModels(dir)
+	require.ErrorContains(t, err, "unlisted.cfg is not listed")
 }
 
 func TestReport_LastLineHasTheTotals(t *testing.T) {
@@ -134,7 +154,7 @@ func TestChecked_AnyChangedInputRequiresANewRun(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(dir, os.DirFS(filepath.Join("..", "..", "..", "tla"))))
 	require.NoError(t, writeFingerprint(dir))
-	for _, name := range []string{"models.txt", "TLogPaxos.tla", "models/MCtiny.cfg"} {
+	for _, name := range []string{"models.txt", "TLogPaxos.tla", "models/TLogPaxos/lease.cfg"} {
 		same, err := isChecked(dir)
 		require.NoError(t, err)
 		require.True(t, same)
@@ -163,7 +183,7 @@ func TestChecked_AChangedProofRequiresNoNewRun(t *testing.T) {
 	short, err := choose(all, tierShort, nil)
 	require.NoError(t, err)
 	for _, m := range short {
-		spec, err := os.ReadFile(filepath.Join(dir, m.Module+".tla"))
+		spec, err := os.ReadFile(filepath.Join(dir, m.spec()))
 		require.NoError(t, err)
 		require.NotContains(t, string(spec), proofPrefix, "%s is in the short tier", m.Name)
 	}
