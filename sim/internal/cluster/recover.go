@@ -361,6 +361,9 @@ func readRecoveryPoint(header *oracle.Batch, view *kvstore.View) (r oracle.Recov
 // recovery, and then one that has not yielded.
 func (w *World) recoverFromBest() {
 	candidates := slices.DeleteFunc(w.survivors(), func(n *Node) bool { return !n.Truth.SameCluster(w.Truth) })
+	if w.allMembersEmptied() {
+		candidates = slices.DeleteFunc(w.survivors(), func(n *Node) bool { return n.Position() == 0 })
+	}
 	if len(candidates) == 0 {
 		// A process that has survived a disk fault counts as unhealthy until it is restarted.
 		for _, n := range w.Nodes {
@@ -379,6 +382,13 @@ func (w *World) recoverFromBest() {
 		w.Recover(slices.MaxFunc(candidates, func(a, b *Node) int { return cmp.Compare(a.Position(), b.Position()) }),
 			Recovery{})
 	}
+}
+
+// allMembersEmptied reports whether no node of the wanted cluster has any of its data. A mistaken recovery causes that if
+// it fences all old members before it yields. The operator then recovers again from the node that has yielded.
+func (w *World) allMembersEmptied() bool {
+	mayHaveData := func(n *Node) bool { return n.Truth.SameCluster(w.Truth) && (!n.IsRunning() || n.Position() > 0) }
+	return w.Truth.Log.Prefix > 0 && !slices.ContainsFunc(w.Nodes, mayHaveData)
 }
 
 // survivors returns the nodes on which an operator can run a recovery.
@@ -552,6 +562,9 @@ func (n *Node) distrustsSuccessor() bool {
 // themselves, once they have reported that they keep their files. A node of an abandoned cluster gets the chance to
 // yield, unless the cluster that the operator wants has no master to yield to.
 func (w *World) wipeObsolete() {
+	if w.allMembersEmptied() {
+		return
+	}
 	for _, n := range w.Nodes {
 		if n.Truth.SameCluster(w.Truth) {
 			continue
