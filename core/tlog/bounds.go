@@ -78,14 +78,14 @@ func (r *recovery) resumeCommit() {
 }
 
 // preserveChosen writes an empty batch with the commit index that the log had reached before it was
-// damaged. The batches that Open copies have the lowered commit index, so the next Open could not
-// otherwise distinguish the chosen entries from the undecided ones.
-func (l *Log) preserveChosen(state core.HardState) error {
-	if l.chosen <= state.Commit {
+// damaged. The batches that are copied to a new segment have the lowered commit index, so the next
+// Open could not otherwise distinguish the chosen entries from the undecided ones.
+func (w *writer) preserveChosen(state core.HardState, chosen core.Instance) error {
+	if chosen <= state.Commit {
 		return nil
 	}
-	state.Commit = l.chosen
-	_, err := l.w.writeBatch(nil, state)
+	state.Commit = chosen
+	_, err := w.writeBatch(nil, state)
 	return err
 }
 

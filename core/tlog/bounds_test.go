@@ -101,3 +101,14 @@ func TestOpen_ARepairRecordInAnUnreadableBatchIsVoid(t *testing.T) {
 		require.Len(t, r.Unknown, 1)
 	})
 }
+
+// The node would otherwise vote before it has regained its commit index, and could take an old barrier for a new one.
+func TestAnInstallDuringARepairKeepsTheRecordedCommitIndex(t *testing.T) {
+	d := singles(t, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1)
+	destroyBatchOf(t, d, 2, 3, 6, 7)
+	l, before := mustOpen(t, d, options())
+	require.Equal(t, core.Instance(11), before.Restored.Chosen)
+	_, after := installAndOpen(t, d, l, 4)
+	require.Equal(t, core.Instance(4), after.Restored.Commit)
+	require.Equal(t, before.Restored.Chosen, after.Restored.Chosen)
+}

@@ -16,6 +16,7 @@ type InstallJob struct {
 	w              *writer
 	snapshot       core.Instance
 	state          core.HardState
+	chosen         core.Instance  // highest commit index that a corrupt log has recorded, or 0
 	oldLog         *ReadJob       // locates entries in the segments being replaced
 	last           core.Instance  // last instance to copy, which may be a chosen one whose entry is lost
 	copied         core.Instance  // highest instance that the snapshot or the new segment holds so far
@@ -54,8 +55,8 @@ func (l *Log) NextInstall(s core.Instance, setting []byte) *InstallJob {
 	l.lendWriter()
 	l.w.setting = laterSetting(l.w.setting, setting)
 	l.w.oldest = l.w.id.newest + 1
-	l.installing = &InstallJob{w: l.w, snapshot: s, state: state, oldLog: read, last: max(l.last, state.Commit),
-		hasReserve: l.space.hasReserve}
+	l.installing = &InstallJob{w: l.w, snapshot: s, state: state, chosen: l.chosen, oldLog: read,
+		last: max(l.last, state.Commit), hasReserve: l.space.hasReserve}
 	return l.installing
 }
 
@@ -93,10 +94,13 @@ func (j *InstallJob) replaceSegments(fill func() error) error {
 	j.writtenUnknown = nil
 	j.damageSum = 0
 	return w.switchSegment(h, func() error {
-		err := fill()
-		if err == nil {
-			_, err = w.writeBatch(nil, j.state) // write an empty batch to mark the previous one as synced
+		if err := fill(); err != nil {
+			return err
 		}
+		if err := w.preserveChosen(j.state, j.chosen); err != nil {
+			return err
+		}
+		_, err := w.writeBatch(nil, j.state) // write an empty batch to mark the previous one as synced
 		return err
 	})
 }

@@ -312,7 +312,7 @@ func (l *Log) replaceNewest(chain *segmentChain, state core.HardState) error {
 		if err := c.flush(); err != nil {
 			return err
 		}
-		if err := l.preserveChosen(state); err != nil {
+		if err := l.w.preserveChosen(state, l.chosen); err != nil {
 			return err
 		}
 		l.damageSum = c.newDamageSum

@@ -63,8 +63,8 @@ func (l *Log) NextRewrite(s core.Instance, setting []byte, undecided []core.Entr
 	l.w.base = s + 1
 	l.w.oldest = l.w.id.newest + 1
 	return &RewriteJob{
-		install: InstallJob{w: l.w, snapshot: s, state: state, oldLog: read, last: max(l.last, state.Commit),
-			hasReserve: l.space.hasReserve},
+		install: InstallJob{w: l.w, snapshot: s, state: state, chosen: l.chosen, oldLog: read,
+			last: max(l.last, state.Commit), hasReserve: l.space.hasReserve},
 		setting: setting,
 		held:    l.heldAbove(s, undecided),
 		queued:  slices.Clone(l.queue.recs),

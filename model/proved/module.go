@@ -503,7 +503,7 @@ var meanings = map[string]string{
 	"SendLoss":        "SendLoss: the node reports that it has lost a chosen entry whose ballot was at most b.",
 	"HearLoss":        "HearLoss: the node identifies its own entry for instance i as chosen, because a peer has reported the loss of that instance with the bound b.",
 	"Mend":            "Mend: the node stores the committed value of instance i with the ballot b of the lost entry that the value replaces.",
-	"Heal":            "Heal: the node has lost a batch of unknown contents, so Restart has marked its entries after instance k as lost, with its promise at that time as the bound. It now treats them as empty, because it has committed the barrier of the higher ballot b (onBarrier in core/damage.go).",
+	"Heal":            "Heal: the node has lost a batch of unknown contents, so Restart has marked its entries after instance k as lost, with its promise at that time as the bound. It now treats them as empty, because the election of the higher ballot b has ruled out that its lost votes choose a value there. The code learns of that election by committing its barrier (core/damage.go).",
 	"Tick":            "Tick: time passes, and the clocks now have the given readings. Its guards are the bound on the drift of clocks. Only the theorems that exclude a Jump depend on them.",
 	"Jump":            "Jump: the clocks take any readings, for example because a machine was paused with its clock.",
 	"LeaseRequest":    "LeaseRequest: the master requests a lease that ends at the time t on its clock.",
@@ -2263,7 +2263,8 @@ func (a Mend) Explain(s *State, rule *Rule, x *Explanation) {
 
 // Heal: the node has lost a batch of unknown contents, so Restart has marked its entries after
 // instance k as lost, with its promise at that time as the bound. It now treats them as empty,
-// because it has committed the barrier of the higher ballot b (onBarrier in core/damage.go).
+// because the election of the higher ballot b has ruled out that its lost votes choose a value
+// there. The code learns of that election by committing its barrier (core/damage.go).
 type Heal struct {
 	N Node
 	B Ballot
@@ -5840,7 +5841,7 @@ var Theorems = []Property{
 	},
 	{
 		Name:      "T_NoSilentLoss",
-		Doc:       "Every quorum of the voters that decided an instance contains a disk that has the instance in its checkpoint or its log, or that has marked the entry as lost. The theorem does not claim that a copy survives, because Restart allows corruption to destroy all of them.",
+		Doc:       "Every quorum of the voters that decided an instance contains a disk that has the instance in its checkpoint or its log, or that has marked the entry as lost. The theorem does not claim that a copy survives. Corruption may destroy all of them, and the disk may be one that takes no further steps because it was wiped.",
 		Variables: []string{"diskBallot", "snapshot", "ballotEpoch", "decided", "lowest", "voters"},
 		Holds: func(s *State, f *Focus) bool {
 			return allBetween(f.Inst, 0+1, s.Decided, func(i1 Inst) bool {

@@ -30,7 +30,7 @@ func (r *Run) waive(w Waiver, applies bool) bool {
 }
 
 // resume lets the seat's disk continue as the voter that has the same identity, if it has counted as another node so
-// far. It then lacks data that the voter had, unless that voter has never made a promise.
+// far. If that voter has made a promise, only a rollback or corruption explains this, and the disk lacks data.
 func (r *Run) resume(at core.Seat) {
 	s := &r.seats[at]
 	v := r.configurationOf(s.node).voterAt(at)
@@ -38,7 +38,10 @@ func (r *Run) resume(at core.Seat) {
 	if v.id == 0 || v.disk != s.disk || member == s.node {
 		return
 	}
-	if r.waive(ForgetfulVoter, r.spec.Promised.At(member) != 0) {
+	if r.spec.Promised.At(member) != 0 {
+		if !r.waive(ForgetfulVoter, s.mayForget) {
+			return
+		}
 		r.forgetful = true
 	}
 	// The member's clock must not run backwards, because its ballots identify their requests by it.

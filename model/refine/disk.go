@@ -87,6 +87,8 @@ type Disk struct {
 	Collapsed core.Instance
 	// Damaged is set if the disk may have lost data that it had synced.
 	Damaged bool
+	// RolledBack is set if the disk is an older copy.
+	RolledBack bool
 	// Foreign is set if the files may come from another cluster. They then count as a replaced disk.
 	Foreign bool
 }
@@ -135,8 +137,13 @@ func (r *Run) Restart(at core.Seat, disk Disk, now core.Time, found []core.Event
 			s.lostCommit = max(s.lostCommit, committed)
 			r.unknownEntries = true
 		}
+		votes := r.spec.DiskBallot.At(s.node).Clone()
 		s.node = previous
 		r.replaceNode(s)
+		if !replaced { // the disk must still account for its votes at the next restart
+			r.spec.DiskBallot.Set(s.node, votes)
+		}
+		s.mayForget = s.mayForget || !replaced || disk.RolledBack
 		step = r.prepareRestart(s, now, found, Disk{Checkpoint: found[0].Commit})
 		step.Apply(&r.spec)
 	}
@@ -144,8 +151,8 @@ func (r *Run) Restart(at core.Seat, disk Disk, now core.Time, found []core.Event
 		return r.explain(at, describeRestart(found), violated)
 	}
 	r.assumeRecorded(s.node, chosen, replaced)
-	*s = seat{node: s.node, disk: s.disk, spare: s.spare, lostCommit: s.lostCommit, offset: s.offset, period: step.T,
-		highestCommit: max(s.highestCommit, step.K, chosen), pending: s.pending[:0], unsent: s.unsent[:0]}
+	*s = seat{node: s.node, disk: s.disk, spare: s.spare, mayForget: s.mayForget, lostCommit: s.lostCommit, offset: s.offset,
+		period: step.T, highestCommit: max(s.highestCommit, step.K, chosen), pending: s.pending[:0], unsent: s.unsent[:0]}
 	proved.SyncHardState{N: s.node, B: r.syncedPromise(step), E: step.E, T: step.T}.Apply(&r.spec)
 	r.repeatVotes(s.node)
 	return r.compareState(at, &found[0])

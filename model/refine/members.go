@@ -114,11 +114,14 @@ func (r *Run) nodeOfVoter(at core.Seat, m core.Member) proved.Node {
 	}
 }
 
-// lastVoterWith returns the latest voter of the seat that had the given disk, or the zero voter.
+// lastVoterWith returns the latest voter that had the given disk, or the zero voter. A voter that was absent at the
+// bootstrap has no disk, and is identified by its seat.
 func (r *Run) lastVoterWith(at core.Seat, disk core.Incarnation) voter {
-	for k := len(r.configurations) - 1; k >= 0; k-- {
-		if v := r.configurations[k].voterAt(at); v.id != 0 && v.disk == disk {
-			return v
+	for _, c := range slices.Backward(r.configurations) {
+		for k, v := range c.bySeat {
+			if v.id != 0 && v.disk == disk && (!disk.IsZero() || core.Seat(k) == at) {
+				return v
+			}
 		}
 	}
 	return voter{}

@@ -83,6 +83,8 @@ type seat struct {
 	spare proved.Node
 	// replaced is set from the replacement of the disk until the next start.
 	replaced bool
+	// mayForget is set if the disk counts as a new node because it is an older copy, or has lost synced state.
+	mayForget bool
 	// lostCommit is the highest commit index that the node had before it recovered less from a damaged disk.
 	// That index may still be on the disk, and is recovered again once the entries below it are repaired.
 	lostCommit proved.Inst

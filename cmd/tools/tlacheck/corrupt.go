@@ -129,11 +129,25 @@ func voteBeforeSync(lines []spectrace.Line) ([]spectrace.Line, int, bool) {
 				others++
 			}
 		}
-		if others <= 1 {
+		if others <= 1 && unsyncedProposal(lines[:i-1], l) {
 			return move(lines, i-1, i), i - 1, true
 		}
 	}
 	return nil, 0, false
+}
+
+// unsyncedProposal reports whether the master has proposed the instance of its commit within lines, and has not synced
+// since. After an earlier sync, its vote would count even without the sync that precedes the commit.
+func unsyncedProposal(lines []spectrace.Line, commit *spectrace.Line) bool {
+	for _, l := range slices.Backward(lines) {
+		if l.Node == commit.Node && l.Action == "Sync" {
+			return false
+		}
+		if l.Node == commit.Node && l.Action == "Propose" && l.Num("i") == commit.Num("com") {
+			return true
+		}
+	}
+	return false
 }
 
 // startsAgain corrupts a trace so that a candidate campaigns twice in the same ballot.

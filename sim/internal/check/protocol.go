@@ -90,7 +90,8 @@ func (n *node) checkRestart() core.Instance {
 	n.Truth.Commits.Restarted(n.Seat)
 	found := n.Replica.Restarted()
 	status := n.Replica.Status(n.ClockFn())
-	disk := oracle.StartedFrom{ID: status.Incarnation, Collapsed: max(status.Log.Base, 1) - 1, Damaged: n.Damaged}
+	disk := oracle.StartedFrom{ID: status.Incarnation, Collapsed: max(status.Log.Base, 1) - 1, Damaged: n.Damaged,
+		RolledBack: n.Ledger.RolledBack}
 	// A node without a log has no vote, and its store may come from a cluster that has been replaced since.
 	disk.Foreign = n.Ledger.Genesis == nil && len(n.W.Truths) > 1
 	disk.Checkpoint, _ = n.Machine.Checkpoints()

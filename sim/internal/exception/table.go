@@ -68,7 +68,7 @@ var (
 		Name:   "forgetful-voter",
 		Checks: []string{"spec-step"},
 		Rule:   "A voter's state never shrinks, and the invariants about its entries and its synced promise and epoch hold.",
-		Period: "The rest of the run, once a corrupt or rolled-back disk that has lost state votes again.",
+		Period: "The rest of the run, once a rolled-back disk, or one that has used lossy-restart, votes under its old ID.",
 		Reason: "The proof covers neither the repair of such a disk nor the time until a rollback is detected.",
 	})
 	RolledBackDisk = define(Exception{

@@ -393,7 +393,7 @@ var stepCases = []Case{
 	{Flaw: "a wiped disk takes the identity of a voter", Run: func(flawed bool) *Violation {
 		p := enact()
 		p.s.Wiped(1)
-		empty := refine.Disk{ID: Pick(flawed, p.disks[1], core.Incarnation{4})}
+		empty := refine.Disk{ID: Pick(flawed, p.disks[2], core.Incarnation{4})}
 		return p.s.Restarted(1, empty, p.now, []core.Event{{Action: core.ActRestart, Role: core.RoleBlank}})
 	}},
 	{Flaw: "a restart has forgotten a vote", Run: func(flawed bool) *Violation {

@@ -52,6 +52,19 @@ var exceptionCases = []ExceptionCase{
 	{exception.ForgetfulVoter, "an invariant about clocks is false", "proved property", func(within bool) (*Violation, exception.Uses) {
 		return lossyRestart(true, nil).grantsWithStoppedClock(!within).result()
 	}},
+	{exception.LossyRestart, "a later restart forgets a vote", "Each synced entry is recovered", func(within bool) (*Violation, exception.Uses) {
+		p := lossyRestart(true, nil)
+		held := []core.Event{heldAt(1, Ballot(1, 1)), heldAt(2, Ballot(1, 1))}
+		return p.restarts(1, Ballot(1, 1), Pick(within, held, held[:1])...).result()
+	}},
+	{exception.ForgetfulVoter, "the disk was not rolled back", "names this disk", func(within bool) (*Violation, exception.Uses) {
+		p, _ := elected()
+		p.s.Wiped(1)
+		p.pos[1] = 0
+		p.state[1] = core.Event{Action: core.ActRestart, Role: core.RoleFollower}
+		p.found = Earlier(p.found, p.s.Restarted(1, refine.Disk{ID: p.disks[1], RolledBack: within}, p.now, p.state[1:2]))
+		return p.campaigns(2, 1, Ballot(2, 3)).result()
+	}},
 	{exception.RolledBackMajority, "no majority was rolled back", "proved property", func(within bool) (*Violation, exception.Uses) {
 		p, _ := elected()
 		if within {
