@@ -171,6 +171,6 @@ var recoveryKeepsCases = []Case{
 	{Flaw: "the recovered cluster repeats a term", Run: func(flawed bool) *Violation {
 		g := ChosenValues(Set("a"))
 		g.NoteElected(Ballot(7, 1))
-		return g.CheckRecoveryPoint(recoveryAfter(1), 1, Ballot(Pick(flawed, uint64(7), 8), 4))
+		return g.CheckRecoveryPoint(recoveryAfter(1), 1, Ballot(Pick(flawed, uint64(6), 7), 4))
 	}},
 }

@@ -11,7 +11,7 @@ func (g *ChosenLog) CheckRecoveryPoint(r RecoveryPoint, kept int, promised core.
 		return Violated("recovery-keeps", "the recovered cluster starts after instance %d, but the survivors hold %d instances", r.Genesis.Start, kept)
 	case r.Revision != 0 && r.Revision <= revision:
 		return Violated("recovery-keeps", "the recovered cluster continues at revision %d, but the old one has reached revision %d", r.Revision, revision)
-	case promised.Round <= g.elected.Round:
+	case promised.Round < g.elected.Round: // the first master of the new cluster uses a round above the promise
 		return Violated("recovery-keeps", "the recovered cluster continues in term %d, but the old one has elected a master in term %d", promised.Round, g.elected.Round)
 	default:
 		return nil
