@@ -35,7 +35,7 @@ var (
 	BugQuarantineSkipped      = bug("quarantine-skipped", restartedGrantors, "spec-step,one-lease-holder,own-rule", "a restarted node does not wait for the leases that it granted to expire")
 	BugQuarantineAfterDamage  = bug("no-quarantine-after-damage", "seed 10000000000016", "spec-step", "a node whose log has lost entries starts without a quarantine")
 	BugLeaseMinority          = bug("lease-minority", "explorer ballots=1,values=0,crashes=0,catchup=0,rounds=1,beats=1,standers=1", "own-rule", "the master obtains a lease with a single grant instead of a quorum")
-	BugGrantsIgnored          = bug("grants-ignored", "seed 7", "spec-step,own-rule", "an acceptor makes a promise while its lease grant to another node is still valid")
+	BugGrantsIgnored          = bug("grants-ignored", "seed 13", "spec-step,own-rule", "an acceptor makes a promise while its lease grant to another node is still valid")
 	BugGrantOwnPeriod         = bug("grant-own-period", "scenario uneven-leases", "own-rule", "an acceptor grants a lease for its own configured period instead of the master's")
 	BugPeriodLoweredEarly     = bug("period-lowered-early", "seed 2", "promises-only-grow", "a node lowers its stored lease period to its configured one while the master still uses a longer period")
 	BugReadWithoutLease       = bug("read-without-lease", "schedule", "spec-step,one-lease-holder,own-rule", "the master keeps serving consistent reads after its lease has expired")
@@ -102,7 +102,7 @@ var (
 	BugLateCallIgnored       = bug("late-call-ignored", "seed 290000000000005", "no-second-cluster", "a wiped member that has bootstrapped keeps serving when its cluster calls it")
 	BugAnyAddress            = bug("any-address", "seed 290000000000005", "admitted-only", "an empty disk with the name of a member is admitted at any address")
 	BugRemovedDiskByName     = bug("removed-disk-by-name", "seed 290000000000001", "admitted-only", "a removed disk passes for a replacement once its name is in use again")
-	BugRemovedTakesPlace     = bug("removed-takes-place", "seed 290000000000001", "admitted-only", "a removed disk takes the reservation of its successor")
+	BugRemovedTakesPlace     = bug("removed-takes-place", "seed 290000000000011", "admitted-only", "a removed disk takes the reservation of its successor")
 	BugRefusedExits          = bug("refused-exits", "seed 290000000000001", "true-removal", "a node exits as a removed member as soon as any peer refuses it")
 	BugUpdateUndone          = bug("update-undone", "seed 290000000000001", "update-is-kept", "a member that still advertises its former address undoes an operator's update")
 	BugCallInAnyBallot       = bug("call-in-any-ballot", "schedule", "refusal-is-final", "a master executes a delayed copy of a call that an earlier master has refused")
@@ -175,9 +175,9 @@ var (
 	BugLossUnbounded       = bug("loss-unbounded", "scenario every-log", "", "a lost batch is assumed to extend beyond the end of the log, whatever follows it")
 
 	// The log and the store file.
-	BugDamageIsTorn          = bug("damage-is-torn", "seed 172", "exact-recovery", "recovery truncates a corrupt batch as a torn write although intact batches follow it")
+	BugDamageIsTorn          = bug("damage-is-torn", "seed 260", "exact-recovery", "recovery truncates a corrupt batch as a torn write although intact batches follow it")
 	BugSegmentUnnamed        = bug("segment-unnamed", "seed 1", "exact-recovery", "the directory is not synced after a log segment is created")
-	BugOpenNotSynced         = bug("open-not-synced", "seed 1", "exact-recovery", "log data that is read back during recovery is not made durable")
+	BugOpenNotSynced         = bug("open-not-synced", "seed 2", "exact-recovery", "log data that is read back during recovery is not made durable")
 	BugFullDiskStops         = bug("full-disk-stops", "scenario disk-full", "", "a node exits when the disk of its log is full")
 	BugRetentionBeforeRoom   = bug("retention-before-room", "scenario small-disk", "", "the log keeps its full retention while updates are rejected for lack of disk space")
 	BugHistoryBeforeRoom     = bug("history-before-room", "scenario history-fills-disk", "", "the master keeps history although it fills the disk of a follower")
@@ -209,7 +209,7 @@ var (
 
 	// Client requests.
 	BugAnswersOtherValue = bug("answers-other-value", "scenario same-lock", "", "a client receives the result of another client's update that was chosen at the same instance")
-	BugTimeoutIsFailure  = bug("timeout-is-failure", "seed 1", "exactly-once", "an unknown outcome is reported to the client as a definite failure")
+	BugTimeoutIsFailure  = bug("timeout-is-failure", "seed 17", "exactly-once", "an unknown outcome is reported to the client as a definite failure")
 	BugTicketsForgotten  = bug("tickets-forgotten", "seed 28", "response-in-time", "a master that steps down never responds to its pending requests")
 	BugCarriedAnyBallot  = bug("carried-any-ballot", "test TestMaster_ThatCampaignsAgainRecognizesItsProposalByTheBallot", "", "a re-elected master matches a pending request with whichever value it recovers for that instance")
 	BugReadOvertakes     = bug("read-overtakes", "seed 2", "connection-order", "a read does not wait for earlier updates on the same connection")
