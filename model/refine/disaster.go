@@ -33,9 +33,8 @@ func (r *Run) waive(w Waiver, applies bool) bool {
 // far. If that voter has made a promise, only a rollback or corruption explains this, and the disk lacks data.
 func (r *Run) resume(at core.Seat) {
 	s := &r.seats[at]
-	v := r.configurationOf(s.node).voterAt(at)
-	member := v.node
-	if v.id == 0 || v.disk != s.disk || member == s.node {
+	member := r.currentVoter(at).node
+	if member == nobody || member == s.node {
 		return
 	}
 	if r.spec.Promised.At(member) != 0 {

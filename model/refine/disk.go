@@ -153,7 +153,7 @@ func (r *Run) Restart(at core.Seat, disk Disk, now core.Time, found []core.Event
 	r.assumeRecorded(s.node, chosen, replaced)
 	*s = seat{node: s.node, disk: s.disk, spare: s.spare, mayForget: s.mayForget, lostCommit: s.lostCommit, offset: s.offset,
 		period: step.T, highestCommit: max(s.highestCommit, step.K, chosen), pending: s.pending[:0], unsent: s.unsent[:0]}
-	proved.SyncHardState{N: s.node, B: r.syncedPromise(step), E: step.E, T: step.T}.Apply(&r.spec)
+	proved.SyncHardState{N: s.node, B: r.syncedPromise(at, step), E: step.E, T: step.T}.Apply(&r.spec)
 	r.repeatVotes(s.node)
 	return r.compareState(at, &found[0])
 }
@@ -174,8 +174,8 @@ func (r *Run) identifyDisk(at core.Seat, role core.Role) *violation {
 
 // syncedPromise returns the promise that a restart has shown to be on disk, or 0. A learner may have derived its
 // promise from an entry that it has copied, and no longer does so once that entry is committed.
-func (r *Run) syncedPromise(step proved.Restart) proved.Ballot {
-	if r.configurationOf(step.N).memberOf(step.N) == 0 && hasEntryOfPromise(step) {
+func (r *Run) syncedPromise(at core.Seat, step proved.Restart) proved.Ballot {
+	if r.currentVoter(at).id == 0 && hasEntryOfPromise(step) {
 		return 0
 	}
 	return step.B

@@ -169,6 +169,15 @@ func (r *Run) nodesOf(c *configuration, seats core.SeatSet) (q proved.NodeSet) {
 	return q
 }
 
+// currentVoter returns the voter that has the seat's disk in the seat's epoch, or the zero voter.
+func (r *Run) currentVoter(at core.Seat) voter {
+	s := &r.seats[at]
+	if v := r.configurationOf(s.node).voterAt(at); v.disk == s.disk {
+		return v
+	}
+	return voter{}
+}
+
 // wasAdmitted reports whether any configuration names the node as a voter.
 func (r *Run) wasAdmitted(n proved.Node) bool {
 	return slices.ContainsFunc(r.configurations, func(c configuration) bool { return c.memberOf(n) != 0 })
