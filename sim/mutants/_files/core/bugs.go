@@ -295,7 +295,7 @@ var (
 	BugMissingFunctionSkipped = bug("missing-function-skipped", "scenario function-missed", "", "a node that lacks the function of a chosen call returns an error instead of stopping at that call")
 
 	// Watches on the native key space.
-	BugSnapshotUntold     = bug("snapshot-untold", "seed 268", "told-once", "watchers miss the changes that arrive in a snapshot")
+	BugSnapshotUntold     = bug("snapshot-untold", "seed 250000000000307", "told-once", "watchers miss the changes that arrive in a snapshot")
 	BugToldTwice          = bug("told-twice", "seed 2", "told-once", "a watch that resumes on another node repeats the last instance that it delivered")
 	BugRefusedTold        = bug("refused-told", "seed 18", "told-once", "a failed test-and-set is reported to watchers as a change")
 	BugFunctionsUntold    = bug("functions-untold", "seed 214", "told-once", "writes by user functions are not reported to watchers")
