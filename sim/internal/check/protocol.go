@@ -2,8 +2,10 @@ package check
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
@@ -48,6 +50,9 @@ func (n *node) checkAction(e *core.Event) {
 	w.Report(n.Truth.HandOvers.Traced(n.Seat, n.Life, e))
 	w.Report(n.Truth.StepDowns.Traced(n.Seat, n.Life, now, n.Period(), w.Opts.Eligible(n.Voters()).Len() == 1, e))
 	n.Truth.Preferred.Traced(n.Seat, n.Life, now, e)
+	if e.Action == core.ActStepDown && slices.ContainsFunc(n.Waiting, func(r *cluster.Request) bool { return r.Admin != nil }) {
+		n.Truth.Preferred.Resigned(n.Seat)
+	}
 }
 
 // checkStep executes the event in the proved specification. It then evaluates the invariants of the

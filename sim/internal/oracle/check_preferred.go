@@ -39,6 +39,9 @@ func (w *PreferredBackoff) Traced(seat core.Seat, life uint32, now core.Time, e 
 	}
 }
 
+// Resigned records that an operator has made the node give up leadership, which ends its backoff.
+func (w *PreferredBackoff) Resigned(seat core.Seat) { w[seat].failures = 0 }
+
 // CheckReply verifies that a preferred node does not request leadership in a heartbeat reply while
 // it should be backing off. Replies that were created before the node's latest campaign are
 // ignored. They are recognized by an older ballot, or by being sent at the same instant as the
