@@ -79,21 +79,33 @@ type protection struct {
 	querying *certs.Files // for connections to the client ports of other nodes, or nil to use dialing or service
 	ports    map[string]*tlslistener.Port
 
+	verified map[*certs.Files]verification // accessed only by inspectFiles
+
 	certificate atomic.Pointer[certificateState] // nil if TLS is disabled
 	members     atomic.Pointer[core.Membership]
 	policy      *auth.Policy // the argument of the last notePolicy, accessed only by the event loop
 }
 
-// certificateState is the result of the most recent inspection of the certificate files. It is
-// cached because computing it involves verifying signatures.
+// certificateState is the result of the most recent inspection of the certificate files.
 type certificateState struct {
 	clusterinfo.Certificate
 	problems []error
 }
 
+// verification is the part of a certificateState that depends only on a bundle and on the time. It is
+// cached because computing it involves verifying signatures.
+type verification struct {
+	certificateState
+	bundle *certs.Bundle
+	due    time.Time // when the same bundle must be verified again
+}
+
+// verifyEvery is the longest interval between two verifications of unchanged certificates.
+const verifyEvery = time.Minute
+
 // openProtection loads the node's certificate, if one is configured.
 func openProtection(cfg *Config) (*protection, error) {
-	p := &protection{cfg: cfg, ports: map[string]*tlslistener.Port{}}
+	p := &protection{cfg: cfg, ports: map[string]*tlslistener.Port{}, verified: map[*certs.Files]verification{}}
 	if !cfg.TLS.hasCertificate() {
 		return p, nil
 	}
@@ -376,7 +388,23 @@ func (p *protection) inspectFiles() {
 func (p *protection) inspect(files *certs.Files, paths certs.Paths) *certificateState {
 	files.Current()
 	b, ignored := files.Last()
-	st := &certificateState{Certificate: clusterinfo.Certificate{Expires: b.Expires(), Issuer: b.Certificate.Leaf.Issuer.CommonName}}
+	if last := p.verified[files]; last.bundle != b || !time.Now().Before(last.due) {
+		p.verified[files] = p.verify(files, b)
+	}
+	st := p.verified[files].certificateState
+	st.problems = slices.Clone(st.problems)
+	if ignored != nil {
+		st.problems = append(st.problems, fmt.Errorf("the TLS files have changed but cannot be used, so the previous ones stay in use: %w", ignored))
+	}
+	if err := paths.CheckKeyMode(); err != nil {
+		st.problems = append(st.problems, err)
+	}
+	return &st
+}
+
+// verify checks the certificate in b, which is the current bundle of files.
+func (p *protection) verify(files *certs.Files, b *certs.Bundle) verification {
+	st := certificateState{Certificate: clusterinfo.Certificate{Expires: b.Expires(), Issuer: b.Certificate.Leaf.Issuer.CommonName}}
 	for _, ca := range b.Authorities {
 		st.Trusts = append(st.Trusts, ca.Subject.CommonName)
 	}
@@ -392,13 +420,10 @@ func (p *protection) inspect(files *certs.Files, paths certs.Paths) *certificate
 			st.problems = append(st.problems, err)
 		}
 	}
-	if ignored != nil {
-		st.problems = append(st.problems, fmt.Errorf("the TLS files have changed but cannot be used, so the previous ones stay in use: %w", ignored))
-	}
-	if err := paths.CheckKeyMode(); err != nil {
-		st.problems = append(st.problems, err)
-	}
-	return st
+	// The interval shrinks near the time of expiry, so that the expiry is reported at once, and a certificate
+	// that lives for only minutes still gets its warning.
+	interval := min(verifyEvery, time.Until(st.Expires).Abs()/8)
+	return verification{certificateState: st, bundle: b, due: time.Now().Add(interval)}
 }
 
 // These warnings describe the ways in which a node can be unprotected.

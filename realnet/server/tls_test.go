@@ -4,12 +4,15 @@ import (
 	"crypto/sha256"
 	"crypto/tls"
 	"encoding/hex"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
+	"os"
 	"regexp"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -111,6 +114,31 @@ func TestTLS_CertificateExpiryIsReportedAndANewCertificateIsLoaded(t *testing.T)
 	_, metrics := l.https(t, nil, request{path: "/metrics"})
 	require.Contains(t, metrics, "arakoon_certificate_days_left 30.0")
 	require.Contains(t, metrics, `arakoon_alarms{name="certificate"} 1`)
+}
+
+func TestTLS_UnchangedCertificatesAreVerifiedOnceAMinuteAndWarningsAppearInTime(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		expiry := time.Now().Add((certs.WarnDays+1)*24*time.Hour + 10*time.Second)
+		ca, err := authority.Create(t.TempDir(), expiry)
+		require.NoError(t, err)
+		require.NoError(t, ca.Issue(authority.Subject{Name: "n0", Node: true}))
+		p, err := openProtection(&Config{Name: "n0", TLS: TLS{Paths: certs.Paths{CA: ca.CAPath(), Cert: ca.CertPath("n0"), Key: ca.KeyPath("n0")}}})
+		require.NoError(t, err)
+		problemsAfter := func(d time.Duration) string {
+			time.Sleep(d)
+			p.inspectFiles()
+			return fmt.Sprint(p.certificate.Load().problems)
+		}
+		require.Equal(t, "[]", problemsAfter(time.Minute-time.Second), "the certificate was verified again")
+		require.Contains(t, problemsAfter(time.Second), "expires in 30 days")
+
+		require.NoError(t, os.Chmod(ca.KeyPath("n0"), 0o644))
+		require.Contains(t, problemsAfter(0), "other users can read the private key")
+
+		require.NotContains(t, problemsAfter(time.Until(expiry)-time.Second), "will refuse")
+		require.Contains(t, problemsAfter(2*time.Second), "will refuse")
+	})
 }
 
 // request sends a request to the admin port. Its path determines whether it is an admin request.
