@@ -16,6 +16,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/h2"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
+	"github.com/openvstorage/arakoon-go/realnet/internal/watchers"
 )
 
 // Server serves the etcd API. Its exported methods implement backend.Port and etcd's gRPC services.
@@ -50,6 +51,8 @@ type Server struct {
 	// callTimers holds the timers of callReplica. Reusing a timer is several times cheaper than
 	// deriving a context with a timeout for every call.
 	callTimers sync.Pool
+
+	watchReads watchers.SharedReads
 
 	applied appliedSignal
 	waiters lockWaiters

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/protobuf/proto"
 
@@ -150,9 +151,9 @@ func (ws *watchStream) cancel(w *watcher, revision int64) *pb.WatchResponse {
 // dropCompacted clears the previous values that were compacted before the watcher was created, even
 // if they are still stored. Kubernetes relies on the missing values to reject a watch that starts
 // before a compaction.
-func (w *watcher) dropCompacted(events []mvcc.Event) {
-	for i := 0; i < len(events) && events[i].Entry.ModRevision <= w.compactedAtStart; i++ {
-		events[i].Previous = mvcc.Entry{}
+func (w *watcher) dropCompacted(events []*mvccpb.Event) {
+	for i := 0; i < len(events) && events[i].Kv.ModRevision <= w.compactedAtStart; i++ {
+		events[i].PrevKv = nil
 	}
 }
 

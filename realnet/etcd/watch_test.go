@@ -251,3 +251,42 @@ func TestWatch_AnEndedLoginIsNotReportedAsTooManyWatchers(t *testing.T) {
 	_, err := ws.create(key)
 	require.ErrorIs(t, err, rpctypes.ErrGRPCInvalidAuthToken)
 }
+
+// readAs performs one attempt of a round for a copy of w, on a new stream of the given user.
+func (c *cluster) readAs(user string, w watcher) (*watchStream, watchRead) {
+	s := c.ports[0]
+	account := s.cfg.Gate.Open(user, &net.TCPAddr{}, func() bool { return true })
+	defer account.Close()
+	ws := &watchStream{server: s, ctx: c.ctx, caller: &caller{user: user, account: account}}
+	r := &round{queue: &[]*watcher{&w}}
+	_, refused := account.Read(c.ctx, 0, func(m *guard.Meter) { require.NoError(c.t, ws.attempt(r, m)) })
+	require.NoError(c.t, refused)
+	r.claim.Release()
+	return ws, r.reads[0]
+}
+
+func TestWatch_WatchersShareAReadButNotPermissionsOrResponses(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, guard.Limits{})
+	require.NoError(t, c.root.Admin().AddUser(c.ctx, "root"))
+	require.NoError(t, c.root.Admin().AddUser(c.ctx, "alice"))
+	conn := c.dial(0, "root")
+	c.put(conn, "k", "old")
+	revision := c.put(conn, "k", "new")
+	w := *newWatcher(&pb.WatchCreateRequest{Key: []byte("k"), StartRevision: revision, PrevKv: true})
+
+	var ws *watchStream
+	var first, denied, second watchRead
+	nettest.Eventually(t, "two watchers share a read of the same view", func() bool {
+		ws, first = c.readAs("root", w)
+		_, denied = c.readAs("alice", w)
+		_, second = c.readAs("root", w)
+		return len(first.batch.Events) == 1 && &first.batch.Events[0] == &second.batch.Events[0]
+	})
+	require.True(t, denied.denied)
+	require.Empty(t, denied.batch.Events)
+
+	afterCompaction := watcher{id: 1, fragment: true, compactedAtStart: revision}
+	require.Nil(t, ws.appendResponses(nil, &afterCompaction, first)[0].Events[0].PrevKv)
+	require.Equal(t, "old", string(ws.appendResponses(nil, &w, second)[0].Events[0].PrevKv.GetValue()))
+}

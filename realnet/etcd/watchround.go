@@ -22,7 +22,8 @@ const (
 	// roundWork is the work after which a round reads no further watcher. It keeps an ordinary round
 	// from becoming a long scan, which would have to take turns with large lists.
 	roundWork = admission.ShortScanWork / 2
-	// watcherWork is the work to wake, poll and authorize a watcher.
+	// watcherWork is the work to wake, poll and authorize a watcher. The search for a shared read adds
+	// the length of its span.
 	watcherWork = 4 * admission.EntryWork
 	// watchResponseBytes is the memory for a watch response without its events. encodedEventBytes is
 	// the memory that an encoded event needs in addition to its length.
@@ -184,7 +185,7 @@ type round struct {
 // watchRead is the outcome of reading one watcher.
 type watchRead struct {
 	cursor mvcc.Watcher
-	batch  mvcc.Batch
+	batch  mvcc.Batch // its events are shared with other watchers, and must not be modified
 	denied bool
 }
 
@@ -231,7 +232,7 @@ func (ws *watchStream) attempt(r *round, m *guard.Meter) error {
 		if r.used >= roundBytes || work >= int64(ws.server.limit(rare.WatchRound, roundWork)) && !r.everyone || !fits(0) {
 			break
 		}
-		if !charge(watcherWork) {
+		if !charge(watcherWork + int64(len(w.Span.Key)+len(w.Span.End))) {
 			return nil // the attempt is discarded
 		}
 		read := watchRead{cursor: w.Watcher}
@@ -246,7 +247,7 @@ func (ws *watchStream) attempt(r *round, m *guard.Meter) error {
 		default:
 			limit := max(maxBatchBytes, w.needs-watchResponseBytes)
 			budget := mvcc.Budget{Work: charge, Fits: func(events int64) bool { return events <= limit && fits(events) }}
-			read.batch, err = read.cursor.NextWithin(space, int(roundBytes-r.used), budget)
+			read.batch, err = ws.server.watchReads.Next(&read.cursor, view, space, int(roundBytes-r.used), budget)
 		}
 		if err != nil {
 			return err
@@ -341,10 +342,10 @@ func (ws *watchStream) appendResponses(responses []*pb.WatchResponse, w *watcher
 	case len(batch.Events) == 0 && (!w.progressDue || batch.Progress == 0):
 		return responses
 	}
-	w.dropCompacted(batch.Events)
 	w.sentEvents = len(batch.Events) > 0
 	w.progressDue = false
 	response := &pb.WatchResponse{Header: ws.server.header(batch.Progress), WatchId: w.id, Events: each(batch.Events, eventOf)}
+	w.dropCompacted(response.Events)
 	if w.fragment {
 		return append(responses, fragments(response, ws.server.limit(rare.FragmentBytes, fragmentBytes))...)
 	}

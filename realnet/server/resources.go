@@ -13,6 +13,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/sys"
+	"github.com/openvstorage/arakoon-go/realnet/internal/watchers"
 )
 
 // minMemory is the minimum number of bytes that a node needs to start. It allows an update of the
@@ -91,7 +92,7 @@ const (
 	// maxClientMemory is the budget that admits a response of 2 GiB, which is the limit of gRPC.
 	maxClientMemory = 2480 << 20
 	// baseSlack is the slack of a node that has just the recommended amount of memory.
-	baseSlack = 232 << 20
+	baseSlack = 230<<20 + watchers.SharedReadBytes
 	// maxSlack is enough for the default numbers of connections, streams and watchers.
 	maxSlack = 2 << 30
 	// maxDivisor is the divisor beyond which little is saved, because most queues have reached the

@@ -7,7 +7,8 @@
 // A Consumer is the goroutine that serves one native watch or one etcd watch stream. A watcher has a
 // cursor instead of a queue. Its Consumer reads the events itself, and charges the work and the
 // memory to its client's guard.Account. The Registry wakes a watcher at most once between two polls,
-// so a client pays for every wakeup with a read.
+// so a client pays for every wakeup with a read. Through SharedReads, etcd watchers of the same keys
+// reuse the result of the first of these reads.
 package watchers
 
 import (
