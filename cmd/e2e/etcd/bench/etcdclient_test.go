@@ -115,12 +115,16 @@ func startWatchedLoad(ctx context.Context, data *load.Data, r row, stores []load
 	w := &watchedLoad{}
 	ctx, w.stopWatchers = context.WithCancel(ctx)
 	for i := range r.watchers {
-		// Each Watcher has its own gRPC stream, as the watchers of separate programs do.
-		watcher := clientv3.NewWatcher(stores[i%len(stores)].(etcdStore).Client)
+		store := stores[i%len(stores)].(etcdStore)
+		watcher := store.Watcher
+		if !r.multiplexed {
+			// Each Watcher has its own gRPC stream, as the watchers of separate programs do. The
+			// stream ends with its last watch.
+			watcher = clientv3.NewWatcher(store.Client)
+		}
 		first := current.Header.Revision + 1
 		responses := watcher.Watch(ctx, "", clientv3.WithPrefix(), clientv3.WithRev(first))
 		w.watchers.Go(func() error {
-			defer watcher.Close()
 			err := w.receive(data, first, responses)
 			if errors.Is(err, load.ErrWrong) || ctx.Err() == nil {
 				return err

@@ -100,6 +100,7 @@ type row struct {
 	batch       int // keys per sequence or range
 	connections connections
 	watchers    int  // if not zero, the row counts the events of this many watchers instead of requests
+	multiplexed bool // whether the watchers of each etcd client share one stream
 	readBack    bool // whether each update is followed by a linearizable read of its key
 	echo        bool // whether the row is also compared with an echo server
 	large       bool // whether the values have largeValueBytes
@@ -151,6 +152,8 @@ var etcdAPIRows = []row{
 	{title: "puts", kind: load.Updates, clients: 64, connections: spread},
 	{title: "puts", kind: load.Updates, clients: 256, connections: spread, target: 2, cpuTarget: 2.2},
 	{title: "events", kind: load.Updates, clients: 64, connections: spread, watchers: 64},
+	{title: "fan-out", kind: load.Updates, clients: 1, connections: spread, watchers: 1000, cpuTarget: 1 / 1.4},
+	{title: "fan-out-multiplexed", kind: load.Updates, clients: 1, connections: spread, watchers: 1000, multiplexed: true, cpuTarget: 1},
 	{title: "put-get", kind: load.Updates, clients: 1, connections: follower, readBack: true},
 }
 
