@@ -129,6 +129,17 @@ func (n *Node) LastKnown(seat Seat) Instance {
 	}
 }
 
+// HeldByAll returns the lowest LastKnown of all voters. Only the master knows it accurately.
+func (n *Node) HeldByAll() Instance {
+	held := n.learner.commit
+	for seat := range Seat(len(n.cfg.Seats)) {
+		if n.identity.voters.Has(seat) {
+			held = min(held, n.LastKnown(seat))
+		}
+	}
+	return held
+}
+
 // HighestKnownCommit returns the highest commit index that this node has reached or any peer has
 // reported.
 func (n *Node) HighestKnownCommit() Instance {

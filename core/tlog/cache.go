@@ -119,9 +119,13 @@ func (c *cache) push(s slot) {
 // trim evicts the oldest entries until the cache fits in limit bytes. It never evicts the last
 // entry or an entry that is not yet durable.
 func (c *cache) trim(limit int64, durable core.Position) {
-	for c.len() > 1 && (c.bytes > limit || c.slots[c.head].Instance == 0) && c.slots[c.head].pos <= durable {
+	for c.canEvict(durable) && (c.bytes > limit || c.slots[c.head].Instance == 0) {
 		c.evictOldest()
 	}
+}
+
+func (c *cache) canEvict(durable core.Position) bool {
+	return c.len() > 1 && c.slots[c.head].pos <= durable
 }
 
 // entries returns consecutive cached entries, as described for Log.Cached.

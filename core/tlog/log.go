@@ -227,6 +227,15 @@ func (l *Log) Cached(from, through core.Instance, maxBytes int) []core.Entry {
 	return l.cache.entries(from, through, maxBytes)
 }
 
+// TrimCache evicts durable entries up to the given instance, oldest first, until the cache fits in
+// limit bytes. NextRead still finds them.
+func (l *Log) TrimCache(through core.Instance, limit int64) {
+	c := &l.cache
+	for c.bytes > limit && c.base <= through && c.canEvict(l.durable) {
+		c.evictOldest()
+	}
+}
+
 // Close closes the log's files and releases the directory lock. Records that were appended but not
 // synced are discarded.
 func (l *Log) Close() error {

@@ -4,13 +4,16 @@ import "sync/atomic"
 
 // Cache is a page cache. It is safe for concurrent use and can be shared by several trees.
 //
-// Pages are stored in large pointer-free chunks, which the garbage collector does not scan. The
-// cache is 8-way set-associative, and the state of each slot is a single atomic word. A reader pins
+// The cache is 8-way set-associative, and the state of each slot is a single atomic word. A reader pins
 // a page with a compare-and-swap on that word. Unpinned pages are evicted using the CLOCK (second
 // chance) algorithm. Operations never block: if no slot is available, the reader uses a private
 // buffer.
 type Cache struct {
-	chunks [][]byte
+	// frames holds the memory of each slot, which is allocated when the slot is first locked.
+	//
+	// A hash scatters the pages over the slots. If the frames were parts of one array, a thousand
+	// pages would make all of it resident on a kernel that uses transparent huge pages.
+	frames []*[PageSize]byte
 	words  []atomic.Uint64
 	// ckpts and crcs hold the checkpoint number and checksum of the page in each slot, which
 	// identify its version. They are written only while the slot is locked, and read only while it
@@ -41,11 +44,6 @@ const (
 	defaultSize = 4 << 20
 )
 
-// chunkPages is the number of slots that are allocated together. A new chunk occupies no physical
-// memory until it is used. However, the Go runtime clears all of an allocation if any part of it reuses
-// freed memory. With a single allocation, the whole cache of an empty node would then be resident.
-const chunkPages = 256
-
 // CacheStats holds the cumulative statistics of a Cache.
 type CacheStats struct {
 	Hits, Misses uint64
@@ -53,16 +51,12 @@ type CacheStats struct {
 }
 
 // NewCache returns a cache with a capacity of approximately the given number of bytes. The minimum
-// capacity is 32 KiB.
+// capacity is 32 KiB. An empty cache takes less than 1% of its capacity, and grows with each page.
 func NewCache(bytes int64) *Cache {
 	sets := max(bytes/(cacheWays*PageSize), 1)
 	slots := sets * cacheWays
-	var chunks [][]byte
-	for left := slots; left > 0; left -= chunkPages {
-		chunks = append(chunks, make([]byte, min(left, chunkPages)*PageSize))
-	}
 	return &Cache{
-		chunks: chunks, words: make([]atomic.Uint64, slots),
+		frames: make([]*[PageSize]byte, slots), words: make([]atomic.Uint64, slots),
 		ckpts: make([]uint64, slots), crcs: make([]uint32, slots), hands: make([]atomic.Uint32, sets),
 	}
 }
@@ -97,9 +91,13 @@ func (c *Cache) setOf(tag uint64) int {
 	return int(h * uint64(len(c.hands)) >> 32)
 }
 
+// slotBytes returns the frame of slot i, which the caller must have pinned or locked. Only a locked
+// slot can lack a frame, so the allocation needs no further synchronization.
 func (c *Cache) slotBytes(i int) []byte {
-	start := i % chunkPages * PageSize
-	return c.chunks[i/chunkPages][start : start+PageSize : start+PageSize]
+	if c.frames[i] == nil {
+		c.frames[i] = new([PageSize]byte)
+	}
+	return c.frames[i][:]
 }
 
 // get pins and returns the page that r refers to, if it is cached.

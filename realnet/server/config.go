@@ -86,8 +86,8 @@ type Config struct {
 
 	recentReopens int           // set by Server.Successor
 	listenFirst   time.Duration // set by decideStart
-	// pageCache is created by the first Server and passed on by Server.Successor. The runtime would
-	// have to clear all of a second cache, which can take seconds on a busy virtual machine.
+	// pageCache is created by the first Server and passed on by Server.Successor. A second cache
+	// would take memory before the garbage collector has freed the first.
 	pageCache *tree.Cache
 	// events is also passed on by Server.Successor, so that the status page still shows what led to
 	// the reopening.

@@ -4,7 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"os"
+	"runtime"
 	"runtime/debug"
+	"runtime/metrics"
+	"sync"
 
 	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/core/replica"
@@ -47,17 +50,34 @@ func FitProcess(c *Config) error {
 	}
 	debug.SetMemoryLimit(uses)
 	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(gcPercent(c.StoreCache))
+		startPacing.Do(paceCollector)
 	}
 	return nil
 }
 
-// gcPercent returns the GOGC value to use with a page cache of the given size. The cache counts as
-// live heap even while it is empty. With Go's default of 100, a node without any data would
-// accumulate as much garbage as the size of the cache, and would incur page faults while doing so.
-func gcPercent(cacheBytes int64) int {
-	const garbageBytes, least = 64 << 20, 5
-	return int(min(max(100*garbageBytes/max(cacheBytes, 1), least), 100))
+// startPacing ensures that paceCollector is started only once in a process with several nodes.
+var startPacing sync.Once
+
+// paceCollector adjusts GOGC to the live heap, now and after every garbage collection.
+func paceCollector() {
+	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+	metrics.Read(live)
+	debug.SetGCPercent(gcPercent(int64(live[0].Value.Uint64())))
+	// The next collection frees this object. It contains a pointer, because the runtime may combine
+	// small objects without pointers, and then frees them together.
+	runtime.AddCleanup(new(*byte), func(struct{}) { paceCollector() }, struct{}{})
+}
+
+// gcPercent returns the GOGC value for a live heap of the given size in bytes.
+//
+// No fixed percentage suits all sizes. A small heap needs a minimum of garbage, or it would be collected
+// constantly. A large heap consists mostly of cached pages and memtables, which are cheap to mark, so
+// Go's default of 100 would double the memory for little gain.
+func gcPercent(live int64) int {
+	const minGarbage, maxGarbage, minPercent = 16 << 20, 64 << 20, 12
+	const minHeap = 4 << 20 // the runtime applies the percentage to at least this size
+	garbage := min(max(live/2, minGarbage), maxGarbage)
+	return int(max(100*garbage/max(live, minHeap), minPercent))
 }
 
 // defaultSmallStoreMemtables is the default number of memtables between two cluster-wide checkpoints of a small
@@ -76,8 +96,8 @@ func (c *Config) smallStoreMemtables() uint64 {
 	return defaultSmallStoreMemtables
 }
 
-// A memoryPlan divides the memory of the Go runtime. All sizes are in bytes. Only the page cache is
-// allocated in advance.
+// A memoryPlan divides the memory of the Go runtime. All sizes are in bytes. No part is allocated
+// in advance.
 type memoryPlan struct {
 	cache   int64
 	clients int64 // requests and responses, see guard.Limits.ClientMemory
