@@ -1,7 +1,9 @@
 package replica
 
 import (
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -48,4 +50,25 @@ func TestReplica_ARepeatedFetchIsQueuedOnce(t *testing.T) {
 		require.Len(t, f.queue, c.waits)
 		require.Equal(t, c.through, f.queue[c.updated].Through)
 	}
+}
+
+func TestReplica_LogCacheKeepsOnlyTheEntriesThatAVoterLacks(t *testing.T) {
+	b := newBench(t, 3)
+	m := b.elect()
+	present := (m + 1) % 3
+	absent := (m + 2) % 3
+	b.kill(absent)
+	first := b.submit(m, "first").Instance
+	cached := func(k int) bool { return b.nodes[k].log.Cached(first, first, 1) != nil }
+	for _, letter := range []string{"a", "b", "c", "d"} {
+		require.NoError(t, b.submit(m, strings.Repeat(letter, recentLogBytes/3)).Err)
+	}
+	b.pass(time.Second)
+	require.True(t, cached(m), "the master")
+	require.False(t, cached(present), "the follower")
+
+	b.open(absent)
+	b.until("the catch-up", func() bool { return b.nodes[m].node.HeldByAll() == b.nodes[m].node.Commit() })
+	require.NoError(t, b.submit(m, "last").Err)
+	require.False(t, cached(m), "the master after the catch-up")
 }

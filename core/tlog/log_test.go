@@ -415,6 +415,22 @@ func TestOnlyOneProcessCanOpenTheLog(t *testing.T) {
 	mustOpen(t, d, options())
 }
 
+func TestTrimCacheEvictsOnlyDurableEntriesUpToTheInstance(t *testing.T) {
+	l, _ := mustOpen(t, simdisk.NewMem(0), options())
+	for i := 1; i <= 3; i++ {
+		appendSync(t, l, core.Position(i), promised(1, 0), accepted(i, 1, "durable"))
+	}
+	l.Append([]core.Record{accepted(4, 1, "queued"), accepted(5, 1, "queued")}, promised(1, 0), 4)
+	l.TrimCache(5, DefaultCacheBytes)
+	require.Len(t, l.Cached(1, 5, 100), 5)
+	l.TrimCache(2, 0)
+	require.Nil(t, l.Cached(2, 5, 100))
+	require.Len(t, l.Cached(3, 5, 100), 3)
+	l.TrimCache(5, 0)
+	require.Nil(t, l.Cached(3, 5, 100))
+	require.Len(t, l.Cached(4, 5, 100), 2)
+}
+
 // An entry that was evicted from the cache must not be read from disk while its replacement waits
 // to be synced.
 func TestReadsDoNotServeEntriesThatWereReplacedMeanwhile(t *testing.T) {

@@ -129,15 +129,28 @@ func TestCache_ClockHandWrapsAround(t *testing.T) {
 	}
 }
 
-func TestCache_SlotsAreDisjointPartsOfSmallAllocations(t *testing.T) {
-	const bytes = 2<<20 + cacheWays*PageSize
-	c := NewCache(bytes)
-	require.EqualValues(t, bytes, c.Stats().Bytes)
-	for _, chunk := range c.chunks {
-		require.LessOrEqual(t, cap(chunk), 1<<20)
+func TestCache_AllocatesOnlyTheFramesOfItsPages(t *testing.T) {
+	const capacity, pages = 64 << 20, 100
+	c := NewCache(capacity)
+	require.EqualValues(t, capacity, c.Stats().Bytes)
+	page := make([]byte, PageSize)
+	// Each version of a page replaces the previous one.
+	for version := range uint64(3) {
+		for number := range uint32(pages) {
+			page[0] = byte(number)
+			c.offer(1, ref{page: number + 1, ckpt: version}, page)
+		}
 	}
-	for i := range c.words {
-		require.Zero(t, c.slotBytes(i)[0], "slot %d", i)
-		c.slotBytes(i)[0] = 1
+	frames := 0
+	for _, frame := range c.frames {
+		if frame != nil {
+			frames++
+		}
+	}
+	require.Equal(t, pages, frames)
+	for number := range uint32(pages) {
+		p, ok := c.get(1, ref{page: number + 1, ckpt: 2})
+		require.True(t, ok)
+		require.EqualValues(t, number, p.buf[0])
 	}
 }

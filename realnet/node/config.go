@@ -40,7 +40,7 @@ type Config struct {
 	// without causing one. It should be the same on all nodes. The default is 750 ms, and the range is
 	// 100 ms to 1 h.
 	LeasePeriod time.Duration
-	// CacheBytes is the size of the store's page cache, which is allocated at once. The default is 64 MiB.
+	// CacheBytes limits the store's page cache, which grows on demand. The default is 64 MiB.
 	CacheBytes int64
 
 	// File is the path of a configuration file like that of "arakoon server". It replaces the five

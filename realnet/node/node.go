@@ -13,6 +13,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/docs"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/host"
 	"github.com/openvstorage/arakoon-go/realnet/internal/sys"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 	"github.com/openvstorage/arakoon-go/realnet/server"
@@ -24,7 +25,7 @@ type Node struct {
 	self     peer.Node
 	client   *client.Client
 	onServer func(*server.Server)
-	server   atomic.Pointer[server.Server] // nil while the node reopens its files
+	server   atomic.Pointer[server.Server] // nil while the node reopens its files, and after it has stopped
 
 	stop        chan context.Context // holds the argument of the first call to Stop
 	abortRejoin context.CancelFunc
@@ -69,7 +70,7 @@ func Open(ctx context.Context, cfg Config) (_ *Node, err error) {
 			return nil, err
 		}
 	}
-	if limit, from := sys.MemoryLimit("/"); rc.StoreCache > limit { // allocating the cache would end the process
+	if limit, from := sys.MemoryLimit("/"); rc.StoreCache > limit { // a full cache would end the process
 		return nil, fmt.Errorf("node: the page cache of %d bytes exceeds %s, which is %d bytes", rc.StoreCache, from, limit)
 	}
 	var voters []core.Member
@@ -112,6 +113,8 @@ func start(ctx context.Context, cfg server.Config, onServer func(*server.Server)
 	go func() {
 		n.err = n.supervise(ctx)
 		_ = n.client.Close() // the client has nothing to flush
+		// The program may keep the Node, which must not retain the caches and memtables of the Server.
+		n.server.Store(nil)
 		release()
 		close(n.done)
 	}()
@@ -180,7 +183,7 @@ func (n *Node) WaitReady(ctx context.Context) error {
 		case <-ctx.Done():
 			return fmt.Errorf("node %s is not ready: %w: %w", n.self.Name, problem, ctx.Err())
 		case <-n.done:
-			return fmt.Errorf("node %s is not ready: %w", n.self.Name, cmp.Or(n.err, problem))
+			return fmt.Errorf("node %s is not ready: %w", n.self.Name, cmp.Or(n.err, host.ErrStopped))
 		}
 	}
 }

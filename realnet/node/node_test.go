@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"runtime/metrics"
 	"strings"
 	"testing"
 	"time"
@@ -211,6 +212,30 @@ func TestNode_CyclesOfOpeningAndClosingLeakNothing(t *testing.T) {
 		assert.Subset(collect, before, openDescriptors(t))
 	}, nettest.Timeout, 10*time.Millisecond)
 	goleak.VerifyNone(t, goroutines)
+}
+
+func TestNode_TakesMemoryOnDemandAndReturnsItWhenClosed(t *testing.T) {
+	liveHeap := func() int64 {
+		runtime.GC()
+		var stats runtime.MemStats
+		runtime.ReadMemStats(&stats)
+		return int64(stats.HeapAlloc)
+	}
+	collectorSettings := func() [2]uint64 {
+		samples := []metrics.Sample{{Name: "/gc/gogc:percent"}, {Name: "/gc/gomemlimit:bytes"}}
+		metrics.Read(samples)
+		return [2]uint64{samples[0].Value.Uint64(), samples[1].Value.Uint64()}
+	}
+	settings := collectorSettings()
+	before := liveHeap()
+	n := open(t, node.Config{Dir: t.TempDir(), CacheBytes: 512 << 20})
+	require.Less(t, liveHeap()-before, int64(32<<20))
+	require.Equal(t, settings, collectorSettings())
+
+	require.NoError(t, n.Close())
+	// The index of the page cache alone exceeds this size.
+	require.Eventually(t, func() bool { return liveHeap()-before < 2<<20 }, nettest.Timeout, 10*time.Millisecond)
+	runtime.KeepAlive(n)
 }
 
 // openDescriptors describes the open file descriptors of this process. It returns nil except on Linux.

@@ -74,9 +74,9 @@ func paceCollector() {
 // constantly. A large heap consists mostly of cached pages and memtables, which are cheap to mark, so
 // Go's default of 100 would double the memory for little gain.
 func gcPercent(live int64) int {
-	const minGarbage, maxGarbage, minPercent = 16 << 20, 64 << 20, 12
+	const minGarbage, maxGarbage, minPercent = 12 << 20, 64 << 20, 12
 	const minHeap = 4 << 20 // the runtime applies the percentage to at least this size
-	garbage := min(max(live/2, minGarbage), maxGarbage)
+	garbage := min(max(live/3, minGarbage), maxGarbage)
 	return int(max(100*garbage/max(live, minHeap), minPercent))
 }
 

@@ -3,7 +3,12 @@ package server
 import (
 	"log/slog"
 	"net"
+	"os"
+	"os/exec"
+	"runtime"
+	"runtime/metrics"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -68,6 +73,38 @@ func TestMemory_MemtablesOfASmallStoreGrowOnlyIfTheIntervalIsConfigured(t *testi
 	require.Equal(t, 1, memtables(16<<30, 128<<20))
 	require.Equal(t, 3, memtables(1<<30, 128<<20))
 	require.Equal(t, maxDivisor, memtables(256<<20, 0))
+}
+
+func TestMemory_GarbageFollowsTheLiveHeap(t *testing.T) {
+	for live, garbage := range map[int64]int64{4: 12, 20: 12, 90: 30, 400: 64, 1000: 120} { // sizes in MiB
+		assert.InDelta(t, garbage, live*int64(gcPercent(live<<20))/100, 1, "live heap of %d MiB", live)
+	}
+	assert.Equal(t, gcPercent(4<<20), gcPercent(0), "before the first collection")
+}
+
+// The pacing cannot be stopped, so the test runs in a process of its own.
+func TestMemory_CollectorIsAdjustedAfterEachCollection(t *testing.T) {
+	const childEnv = "ARAKOON_TEST_PACING"
+	if os.Getenv(childEnv) == "" {
+		child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
+		child.Env = append(os.Environ(), childEnv+"=1", "GOGC=")
+		output, err := child.CombinedOutput()
+		require.NoError(t, err, "%s", output)
+		return
+	}
+	require.NoError(t, FitProcess(&Config{Log: slog.New(slog.DiscardHandler)}))
+	awaitPercent := func(low, high uint64) {
+		require.Eventually(t, func() bool {
+			runtime.GC()
+			percent := []metrics.Sample{{Name: "/gc/gogc:percent"}}
+			metrics.Read(percent)
+			return low <= percent[0].Value.Uint64() && percent[0].Value.Uint64() <= high
+		}, 10*time.Second, time.Millisecond)
+	}
+	data := make([]byte, 64<<20)
+	awaitPercent(30, 35)
+	runtime.KeepAlive(data)
+	awaitPercent(101, 300)
 }
 
 func TestMemory_LowersOnlyTheDefaultConnectionLimit(t *testing.T) {

@@ -13,10 +13,24 @@ import (
 // Memory returns the current and the peak resident set size of a process, in bytes. It requires the
 // Linux /proc file system.
 func Memory(pid int) (now, most int64, err error) {
+	sizes, err := memorySizes(pid)
+	return sizes["VmRSS"], sizes["VmHWM"], err
+}
+
+// AnonymousMemory returns the part of the resident set of a process that no file backs, in bytes. The
+// kernel cannot reclaim it without swap. It requires the Linux /proc file system.
+func AnonymousMemory(pid int) (int64, error) {
+	sizes, err := memorySizes(pid)
+	return sizes["RssAnon"], err
+}
+
+// memorySizes returns the sizes in the status file of a process, in bytes and by name.
+func memorySizes(pid int) (map[string]int64, error) {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {
-		return 0, 0, err
+		return nil, err
 	}
+	sizes := map[string]int64{}
 	for line := range bytes.Lines(text) {
 		name, rest, _ := bytes.Cut(line, []byte(":"))
 		fields := bytes.Fields(rest)
@@ -25,19 +39,14 @@ func Memory(pid int) (now, most int64, err error) {
 		}
 		kb, err := strconv.ParseInt(string(fields[0]), 10, 64)
 		if err != nil {
-			return 0, 0, err
+			return nil, err
 		}
-		switch string(name) {
-		case "VmRSS":
-			now = kb << 10
-		case "VmHWM":
-			most = kb << 10
-		}
+		sizes[string(name)] = kb << 10
 	}
-	if now == 0 || most == 0 {
-		return 0, 0, fmt.Errorf("process %d: /proc reports no memory usage", pid)
+	if sizes["VmRSS"] == 0 || sizes["VmHWM"] == 0 {
+		return nil, fmt.Errorf("process %d: /proc reports no memory usage", pid)
 	}
-	return now, most, nil
+	return sizes, nil
 }
 
 // DiskUse returns the total size in bytes of all files under dir whose names match pattern. Files
