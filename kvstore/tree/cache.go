@@ -9,7 +9,8 @@ import "sync/atomic"
 // chance) algorithm. Operations never block: if no slot is available, the reader uses a private
 // buffer.
 type Cache struct {
-	// frames holds the memory of each slot, which is allocated when the slot is first locked.
+	// frames holds the memory of each slot, which is allocated when a page enters the slot. It is nil
+	// if the slot has never been used, or its page has been discarded. It changes only while the slot is locked.
 	//
 	// A hash scatters the pages over the slots. If the frames were parts of one array, a thousand
 	// pages would make all of it resident on a kernel that uses transparent huge pages.
@@ -91,8 +92,8 @@ func (c *Cache) setOf(tag uint64) int {
 	return int(h * uint64(len(c.hands)) >> 32)
 }
 
-// slotBytes returns the frame of slot i, which the caller must have pinned or locked. Only a locked
-// slot can lack a frame, so the allocation needs no further synchronization.
+// slotBytes returns the frame of slot i, and allocates it if necessary. The caller must have locked the
+// slot, or pinned it with find.
 func (c *Cache) slotBytes(i int) []byte {
 	if c.frames[i] == nil {
 		c.frames[i] = new([PageSize]byte)
@@ -129,7 +130,7 @@ func (c *Cache) find(tree uint64, r ref) (int, *cacheCounter) {
 	set := c.setOf(tag)
 	for i := set * cacheWays; i < (set+1)*cacheWays; i++ {
 		if c.tryPin(i, tag) {
-			if c.ckpts[i] == r.ckpt && c.crcs[i] == r.crc {
+			if c.frames[i] != nil && c.ckpts[i] == r.ckpt && c.crcs[i] == r.crc {
 				return i, &c.counts[set&15]
 			}
 			c.words[i].Add(^uint64(0)) // unpin, because the slot holds another version of the page
@@ -192,6 +193,20 @@ func (c *Cache) publish(i int, tree uint64, r ref, pins uint64) {
 
 // drop unlocks slot i and marks it as empty.
 func (c *Cache) drop(i int) { c.words[i].Store(0) }
+
+// discard frees the frames of the unpinned versions of a page that is being overwritten. Obsolete pages would
+// otherwise stay until the cache is full, so that a small working set would take as much memory as the file.
+func (c *Cache) discard(tree uint64, page uint32) {
+	tag := tagOf(tree, page)
+	set := c.setOf(tag)
+	for i := set * cacheWays; i < (set+1)*cacheWays; i++ {
+		w := c.words[i].Load()
+		if w&(tagMask|lockedBit|pinMask) == tag && c.words[i].CompareAndSwap(w, lockedBit) {
+			c.frames[i] = nil
+			c.words[i].Store(w) // the next version of the page takes this slot
+		}
+	}
+}
 
 // offer copies a newly written page into the cache, if a slot is available.
 func (c *Cache) offer(tree uint64, r ref, buf []byte) {

@@ -141,16 +141,36 @@ func TestCache_AllocatesOnlyTheFramesOfItsPages(t *testing.T) {
 			c.offer(1, ref{page: number + 1, ckpt: version}, page)
 		}
 	}
-	frames := 0
-	for _, frame := range c.frames {
-		if frame != nil {
-			frames++
-		}
-	}
-	require.Equal(t, pages, frames)
+	require.Equal(t, pages, countFrames(c))
 	for number := range uint32(pages) {
 		p, ok := c.get(1, ref{page: number + 1, ckpt: 2})
 		require.True(t, ok)
 		require.EqualValues(t, number, p.buf[0])
 	}
+}
+
+func TestCache_FreesThePagesThatACheckpointOverwrites(t *testing.T) {
+	c := NewCache(64 << 20)
+	tr, err := Create(simdisk.NewMem(0), file, metaAt(0), Options{Cache: c})
+	require.NoError(t, err)
+	const pages = 100
+	for page := range uint32(pages) {
+		c.offer(tr.f.tree, ref{page: firstPage + page}, nil)
+	}
+	pinned, _ := c.get(tr.f.tree, ref{page: firstPage + 1})
+
+	require.NoError(t, finish(tr, tr.Begin(metaAt(1), &changes{edits: ascending(5*pages, 1000)})))
+	require.Less(t, countFrames(c), pages/10)
+	require.NotNil(t, c.frames[pinned.slot])
+	_, found := c.get(tr.f.tree, ref{page: firstPage + 2})
+	require.False(t, found)
+}
+
+func countFrames(c *Cache) (n int) {
+	for _, frame := range c.frames {
+		if frame != nil {
+			n++
+		}
+	}
+	return n
 }

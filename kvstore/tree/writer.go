@@ -86,6 +86,11 @@ func (w *writer) buffer(page uint32, n int) ([]byte, error) {
 	if len(w.buf) == 0 {
 		w.first = page
 	}
+	if w.f.cache != nil {
+		for k := range uint32(n) {
+			w.f.cache.discard(w.f.tree, page+k)
+		}
+	}
 	at := len(w.buf)
 	size := n * PageSize
 	if cap(w.buf) < at+size {

@@ -81,8 +81,8 @@ func gcPercent(live int64) int {
 }
 
 // defaultSmallStoreMemtables is the default number of memtables between two cluster-wide checkpoints of a small
-// store. It equals the divisor of a node with 1 GiB of memory.
-const defaultSmallStoreMemtables = 3
+// store. Each then receives about 25 MiB of writes.
+const defaultSmallStoreMemtables = 5
 
 // smallStoreMemtables returns the value for kvstore.Options.SmallStoreMemtables. Any sustained load fills
 // the memtables, unlike the queues, so those of a small store are small even if memory is plentiful. A configured

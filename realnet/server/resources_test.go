@@ -69,7 +69,7 @@ func TestMemory_MemtablesOfASmallStoreGrowOnlyIfTheIntervalIsConfigured(t *testi
 		cfg := fitted(t, limit, Config{Settings: config.Settings{CheckpointBytes: interval}})
 		return max(cfg.Limits.MemoryDivisor, int(cfg.smallStoreMemtables()))
 	}
-	require.Equal(t, 3, memtables(16<<30, 0))
+	require.Equal(t, 5, memtables(16<<30, 0))
 	require.Equal(t, 1, memtables(16<<30, 128<<20))
 	require.Equal(t, 3, memtables(1<<30, 128<<20))
 	require.Equal(t, maxDivisor, memtables(256<<20, 0))
