@@ -55,6 +55,7 @@
 //	etcd.go                                   the methods used by package etcd
 //	backup_convert.go                         converting a backup for package etcd
 //	disks.go, splitdisk.go, resources.go      directories, disk space and memory
+//	collector.go                              the pace of the garbage collector
 //	monitor.go                                the published status and statistics
 //	hanging.go, jobmeter.go                   detecting hung jobs, and measuring the progress of background work
 //	mutants.go                                enabling injected bugs, in test builds only

@@ -4,10 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"os"
-	"runtime"
 	"runtime/debug"
-	"runtime/metrics"
-	"sync"
 
 	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/core/replica"
@@ -50,39 +47,14 @@ func FitProcess(c *Config) error {
 	}
 	debug.SetMemoryLimit(uses)
 	if os.Getenv("GOGC") == "" {
-		startPacing.Do(paceCollector)
+		startPacing()
 	}
 	return nil
 }
 
-// startPacing ensures that paceCollector is started only once in a process with several nodes.
-var startPacing sync.Once
-
-// paceCollector adjusts GOGC to the live heap, now and after every garbage collection.
-func paceCollector() {
-	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
-	metrics.Read(live)
-	debug.SetGCPercent(gcPercent(int64(live[0].Value.Uint64())))
-	// The next collection frees this object. It contains a pointer, because the runtime may combine
-	// small objects without pointers, and then frees them together.
-	runtime.AddCleanup(new(*byte), func(struct{}) { paceCollector() }, struct{}{})
-}
-
-// gcPercent returns the GOGC value for a live heap of the given size in bytes.
-//
-// No fixed percentage suits all sizes. A small heap needs a minimum of garbage, or it would be collected
-// constantly. A large heap consists mostly of cached pages and memtables, which are cheap to mark, so
-// Go's default of 100 would double the memory for little gain.
-func gcPercent(live int64) int {
-	const minGarbage, maxGarbage, minPercent = 12 << 20, 64 << 20, 12
-	const minHeap = 4 << 20 // the runtime applies the percentage to at least this size
-	garbage := min(max(live/3, minGarbage), maxGarbage)
-	return int(max(100*garbage/max(live, minHeap), minPercent))
-}
-
 // defaultSmallStoreMemtables is the default number of memtables between two cluster-wide checkpoints of a small
-// store. Each then receives about 25 MiB of writes.
-const defaultSmallStoreMemtables = 5
+// store. Each then receives 16 MiB of writes.
+const defaultSmallStoreMemtables = 8
 
 // smallStoreMemtables returns the value for kvstore.Options.SmallStoreMemtables. Any sustained load fills
 // the memtables, unlike the queues, so those of a small store are small even if memory is plentiful. A configured

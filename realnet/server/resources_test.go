@@ -69,17 +69,26 @@ func TestMemory_MemtablesOfASmallStoreGrowOnlyIfTheIntervalIsConfigured(t *testi
 		cfg := fitted(t, limit, Config{Settings: config.Settings{CheckpointBytes: interval}})
 		return max(cfg.Limits.MemoryDivisor, int(cfg.smallStoreMemtables()))
 	}
-	require.Equal(t, 5, memtables(16<<30, 0))
+	require.Equal(t, 8, memtables(16<<30, 0))
 	require.Equal(t, 1, memtables(16<<30, 128<<20))
 	require.Equal(t, 3, memtables(1<<30, 128<<20))
-	require.Equal(t, maxDivisor, memtables(256<<20, 0))
+	require.Equal(t, maxDivisor, memtables(256<<20, 128<<20))
 }
 
-func TestMemory_GarbageFollowsTheLiveHeap(t *testing.T) {
-	for live, garbage := range map[int64]int64{4: 12, 20: 12, 90: 30, 400: 64, 1000: 120} { // sizes in MiB
-		assert.InDelta(t, garbage, live*int64(gcPercent(live<<20))/100, 1, "live heap of %d MiB", live)
+func TestMemory_GarbageFollowsTheLiveHeapAndTheLoad(t *testing.T) {
+	previous := heapSample{allocated: 1 << 40, cpu: time.Hour}
+	for _, c := range []struct{ live, allocated, garbage int64 }{ // sizes in MiB
+		{0, 0, 8},
+		{20, 2, 8},
+		{90, 2, 30},
+		{400, 2, 64},
+		{1000, 2, 120},
+		{20, 80, 40},
+		{20, 1000, 64},
+	} {
+		current := heapSample{live: c.live << 20, allocated: previous.allocated + c.allocated<<20, cpu: previous.cpu + 2*collectionInterval}
+		assert.InDelta(t, c.garbage, max(c.live, 4)*int64(gcPercent(previous, current))/100, 1, "%+v", c)
 	}
-	assert.Equal(t, gcPercent(4<<20), gcPercent(0), "before the first collection")
 }
 
 // The pacing cannot be stopped, so the test runs in a process of its own.
@@ -104,7 +113,7 @@ func TestMemory_CollectorIsAdjustedAfterEachCollection(t *testing.T) {
 	data := make([]byte, 64<<20)
 	awaitPercent(30, 35)
 	runtime.KeepAlive(data)
-	awaitPercent(101, 300)
+	awaitPercent(101, 1600)
 }
 
 func TestMemory_LowersOnlyTheDefaultConnectionLimit(t *testing.T) {
