@@ -26,7 +26,7 @@ type Config struct {
 	TLogMaxSize    int64  // size in bytes at which a new segment starts (default 64 MiB)
 	TLogMaxEntries int    // entries after which a new segment starts, or 0 for no limit
 	Preallocate    int64  // segment preallocation step in bytes, or 0 to disable
-	LogCacheBytes  int64  // size of the cache of recent entries (default 40 MiB)
+	LogCacheBytes  int64  // capacity of the cache of recent entries (default 40 MiB)
 	BatchBytes     int    // approximate size limit of one log write (default 8 MiB)
 	Compress       bool   // whether to compress older segments
 	Reserve        int64  // bytes reserved for the log in case the disk fills up
