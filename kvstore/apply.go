@@ -64,6 +64,10 @@ func (s *Store) Apply(t core.Transition, wanted bool) ([]any, error) {
 // memtables of a large store grow.
 const minMemtableShare = 16
 
+// mediumStoreMemtables is the number of memtables beyond which each must have twice that share. Dividing the
+// interval further saves little memory, so it must also cost little.
+const mediumStoreMemtables = 3
+
 // memtablesPerPoint returns the current number of memtables between two freeze points.
 //
 // With keys in random order, a checkpoint rewrites a leaf for almost every key, until its memtable has about as
@@ -71,7 +75,8 @@ const minMemtableShare = 16
 func (s *Store) memtablesPerPoint() uint64 {
 	n := s.opts.SmallStoreMemtables
 	if root := s.base.p.Load().root; root != nil {
-		n = min(n, minMemtableShare*s.opts.CheckpointBytes/uint64(root.FileBytes()))
+		affordable := minMemtableShare * s.opts.CheckpointBytes / uint64(root.FileBytes())
+		n = min(n, affordable, max(affordable/2, mediumStoreMemtables))
 	}
 	return max(n, s.opts.MemtablesPerPoint)
 }

@@ -174,7 +174,8 @@ func TestMemtablesPerPoint_GrowWithTheStoreAsFarAsMemoryAllows(t *testing.T) {
 			}
 			return most
 		}
-		require.Less(t, largestMemtable(4*interval), uint64(interval/4+valueBytes))
+		require.Less(t, largestMemtable(2*interval), uint64(interval/4+valueBytes))
+		require.InDelta(t, interval/mediumStoreMemtables, largestMemtable(4*interval), valueBytes)
 		require.InDelta(t, interval/least, largestMemtable((minMemtableShare+4)*interval), 2*valueBytes)
 	}
 }
