@@ -194,15 +194,18 @@ func (c *Cache) publish(i int, tree uint64, r ref, pins uint64) {
 // drop unlocks slot i and marks it as empty.
 func (c *Cache) drop(i int) { c.words[i].Store(0) }
 
-// discard frees the frames of the unpinned versions of a page that is being overwritten. Obsolete pages would
-// otherwise stay until the cache is full, so that a small working set would take as much memory as the file.
-func (c *Cache) discard(tree uint64, page uint32) {
+// discard frees the frames of the unpinned earlier versions of a page that checkpoint ckpt overwrites.
+// Obsolete pages would otherwise stay until the cache is full, so that a small working set would take as
+// much memory as the file.
+func (c *Cache) discard(tree uint64, page uint32, ckpt uint64) {
 	tag := tagOf(tree, page)
 	set := c.setOf(tag)
 	for i := set * cacheWays; i < (set+1)*cacheWays; i++ {
 		w := c.words[i].Load()
 		if w&(tagMask|lockedBit|pinMask) == tag && c.words[i].CompareAndSwap(w, lockedBit) {
-			c.frames[i] = nil
+			if c.ckpts[i] != ckpt {
+				c.frames[i] = nil
+			}
 			c.words[i].Store(w) // the next version of the page takes this slot
 		}
 	}

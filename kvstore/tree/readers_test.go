@@ -161,6 +161,7 @@ func TestCache_FreesThePagesThatACheckpointOverwrites(t *testing.T) {
 
 	require.NoError(t, finish(tr, tr.Begin(metaAt(1), &changes{edits: ascending(5*pages, 1000)})))
 	require.Less(t, countFrames(c), pages/10)
+	require.Greater(t, countFrames(c), 1, "the new branches stay cached")
 	require.NotNil(t, c.frames[pinned.slot])
 	_, found := c.get(tr.f.tree, ref{page: firstPage + 2})
 	require.False(t, found)

@@ -86,11 +86,6 @@ func (w *writer) buffer(page uint32, n int) ([]byte, error) {
 	if len(w.buf) == 0 {
 		w.first = page
 	}
-	if w.f.cache != nil {
-		for k := range uint32(n) {
-			w.f.cache.discard(w.f.tree, page+k)
-		}
-	}
 	at := len(w.buf)
 	size := n * PageSize
 	if cap(w.buf) < at+size {
@@ -107,6 +102,11 @@ func (w *writer) buffer(page uint32, n int) ([]byte, error) {
 func (w *writer) flush() error {
 	if len(w.buf) == 0 {
 		return nil
+	}
+	if w.f.cache != nil {
+		for k := range uint32(len(w.buf) / PageSize) {
+			w.f.cache.discard(w.f.tree, w.first+k, w.ckpt)
+		}
 	}
 	_, err := w.f.file.WriteAt(w.buf, int64(w.first)*PageSize)
 	w.buf = w.buf[:0]
