@@ -129,15 +129,49 @@ func TestCache_ClockHandWrapsAround(t *testing.T) {
 	}
 }
 
-func TestCache_SlotsAreDisjointPartsOfSmallAllocations(t *testing.T) {
-	const bytes = 2<<20 + cacheWays*PageSize
-	c := NewCache(bytes)
-	require.EqualValues(t, bytes, c.Stats().Bytes)
-	for _, chunk := range c.chunks {
-		require.LessOrEqual(t, cap(chunk), 1<<20)
+func TestCache_AllocatesOnlyTheFramesOfItsPages(t *testing.T) {
+	const capacity, pages = 64 << 20, 100
+	c := NewCache(capacity)
+	require.EqualValues(t, capacity, c.Stats().Bytes)
+	page := make([]byte, PageSize)
+	// Each version of a page replaces the previous one.
+	for version := range uint64(3) {
+		for number := range uint32(pages) {
+			page[0] = byte(number)
+			c.offer(1, ref{page: number + 1, ckpt: version}, page)
+		}
 	}
-	for i := range c.words {
-		require.Zero(t, c.slotBytes(i)[0], "slot %d", i)
-		c.slotBytes(i)[0] = 1
+	require.Equal(t, pages, countFrames(c))
+	for number := range uint32(pages) {
+		p, ok := c.get(1, ref{page: number + 1, ckpt: 2})
+		require.True(t, ok)
+		require.EqualValues(t, number, p.buf[0])
 	}
+}
+
+func TestCache_FreesThePagesThatACheckpointOverwrites(t *testing.T) {
+	c := NewCache(64 << 20)
+	tr, err := Create(simdisk.NewMem(0), file, metaAt(0), Options{Cache: c})
+	require.NoError(t, err)
+	const pages = 100
+	for page := range uint32(pages) {
+		c.offer(tr.f.tree, ref{page: firstPage + page}, nil)
+	}
+	pinned, _ := c.get(tr.f.tree, ref{page: firstPage + 1})
+
+	require.NoError(t, finish(tr, tr.Begin(metaAt(1), &changes{edits: ascending(5*pages, 1000)})))
+	require.Less(t, countFrames(c), pages/10)
+	require.Greater(t, countFrames(c), 1, "the new branches stay cached")
+	require.NotNil(t, c.frames[pinned.slot])
+	_, found := c.get(tr.f.tree, ref{page: firstPage + 2})
+	require.False(t, found)
+}
+
+func countFrames(c *Cache) (n int) {
+	for _, frame := range c.frames {
+		if frame != nil {
+			n++
+		}
+	}
+	return n
 }

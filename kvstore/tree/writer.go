@@ -103,6 +103,11 @@ func (w *writer) flush() error {
 	if len(w.buf) == 0 {
 		return nil
 	}
+	if w.f.cache != nil {
+		for k := range uint32(len(w.buf) / PageSize) {
+			w.f.cache.discard(w.f.tree, w.first+k, w.ckpt)
+		}
+	}
 	_, err := w.f.file.WriteAt(w.buf, int64(w.first)*PageSize)
 	w.buf = w.buf[:0]
 	return writeError(err)

@@ -48,22 +48,14 @@ func FitProcess(c *Config) error {
 	}
 	debug.SetMemoryLimit(uses)
 	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(gcPercent(c.StoreCache))
+		startPacing()
 	}
 	return nil
 }
 
-// gcPercent returns the GOGC value to use with a page cache of the given size. The cache counts as
-// live heap even while it is empty. With Go's default of 100, a node without any data would
-// accumulate as much garbage as the size of the cache, and would incur page faults while doing so.
-func gcPercent(cacheBytes int64) int {
-	const garbageBytes, least = 64 << 20, 5
-	return int(min(max(100*garbageBytes/max(cacheBytes, 1), least), 100))
-}
-
 // defaultSmallStoreMemtables is the default number of memtables between two cluster-wide checkpoints of a small
-// store. It equals the divisor of a node with 1 GiB of memory.
-const defaultSmallStoreMemtables = 3
+// store. Each then receives 16 MiB of writes.
+const defaultSmallStoreMemtables = 8
 
 // smallStoreMemtables returns the value for kvstore.Options.SmallStoreMemtables. Any sustained load fills
 // the memtables, unlike the queues, so those of a small store are small even if memory is plentiful. A configured
@@ -77,8 +69,8 @@ func (c *Config) smallStoreMemtables() uint64 {
 	return defaultSmallStoreMemtables
 }
 
-// A memoryPlan divides the memory of the Go runtime. All sizes are in bytes. Only the page cache is
-// allocated in advance.
+// A memoryPlan divides the memory of the Go runtime. All sizes are in bytes. No part is allocated
+// in advance.
 type memoryPlan struct {
 	cache   int64
 	clients int64 // requests and responses, see guard.Limits.ClientMemory

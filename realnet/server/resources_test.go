@@ -3,7 +3,12 @@ package server
 import (
 	"log/slog"
 	"net"
+	"os"
+	"os/exec"
+	"runtime"
+	"runtime/metrics"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -64,10 +69,51 @@ func TestMemory_MemtablesOfASmallStoreGrowOnlyIfTheIntervalIsConfigured(t *testi
 		cfg := fitted(t, limit, Config{Settings: config.Settings{CheckpointBytes: interval}})
 		return max(cfg.Limits.MemoryDivisor, int(cfg.smallStoreMemtables()))
 	}
-	require.Equal(t, 3, memtables(16<<30, 0))
+	require.Equal(t, 8, memtables(16<<30, 0))
 	require.Equal(t, 1, memtables(16<<30, 128<<20))
 	require.Equal(t, 3, memtables(1<<30, 128<<20))
-	require.Equal(t, maxDivisor, memtables(256<<20, 0))
+	require.Equal(t, maxDivisor, memtables(256<<20, 128<<20))
+}
+
+func TestMemory_GarbageFollowsTheLiveHeapAndTheLoad(t *testing.T) {
+	previous := heapSample{allocated: 1 << 40, cpu: time.Hour}
+	for _, c := range []struct{ live, allocated, garbage int64 }{ // sizes in MiB
+		{0, 0, 8},
+		{20, 2, 8},
+		{90, 2, 30},
+		{400, 2, 64},
+		{1000, 2, 120},
+		{20, 80, 40},
+		{20, 1000, 64},
+	} {
+		current := heapSample{live: c.live << 20, allocated: previous.allocated + c.allocated<<20, cpu: previous.cpu + 2*collectionInterval}
+		assert.InDelta(t, c.garbage, max(c.live, 4)*int64(gcPercent(previous, current))/100, 1, "%+v", c)
+	}
+}
+
+// The pacing cannot be stopped, so the test runs in a process of its own.
+func TestMemory_CollectorIsAdjustedAfterEachCollection(t *testing.T) {
+	const childEnv = "ARAKOON_TEST_PACING"
+	if os.Getenv(childEnv) == "" {
+		child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
+		child.Env = append(os.Environ(), childEnv+"=1", "GOGC=")
+		output, err := child.CombinedOutput()
+		require.NoError(t, err, "%s", output)
+		return
+	}
+	require.NoError(t, FitProcess(&Config{Log: slog.New(slog.DiscardHandler)}))
+	awaitPercent := func(low, high uint64) {
+		require.Eventually(t, func() bool {
+			runtime.GC()
+			percent := []metrics.Sample{{Name: "/gc/gogc:percent"}}
+			metrics.Read(percent)
+			return low <= percent[0].Value.Uint64() && percent[0].Value.Uint64() <= high
+		}, 10*time.Second, time.Millisecond)
+	}
+	data := make([]byte, 64<<20)
+	awaitPercent(30, 35)
+	runtime.KeepAlive(data)
+	awaitPercent(101, 1600)
 }
 
 func TestMemory_LowersOnlyTheDefaultConnectionLimit(t *testing.T) {
