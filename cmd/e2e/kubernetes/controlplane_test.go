@@ -119,7 +119,11 @@ func (c *controlPlane) start(name string, flags ...string) *harness.Process {
 	}
 	manifest := strings.ReplaceAll(string(c.readFile(c.guide.path(name+".yaml"))), "/etc/kubernetes", c.guide.dir)
 	require.NoError(c.t, yaml.Unmarshal([]byte(manifest), &pod))
-	cmd := exec.Command(program(c.t, name), slices.Concat(pod.Spec.Containers[0].Command[1:], flags)...)
+	path := program(c.t, name)
+	if name == "kube-apiserver" {
+		path = apiServerProgram(c.t)
+	}
+	cmd := exec.Command(path, slices.Concat(pod.Spec.Containers[0].Command[1:], flags)...)
 	c.starts++
 	return harness.StartProcess(c.t, cmd, c.guide.path(fmt.Sprintf("%s-%d.log", name, c.starts)))
 }

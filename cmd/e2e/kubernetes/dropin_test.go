@@ -20,7 +20,7 @@ func TestEnvtestStoresAnObjectWithOnlyTheBinaryExchanged(t *testing.T) {
 	module := harness.FromRoot(t, "cmd/e2e/kubernetes/testdata/envtest")
 	envtest := harness.Build(t, harness.Program{Dir: module, Package: "."})
 	t.Setenv("TEST_ASSET_ETCD", harness.NamedEtcd(t, harness.Binary(t)))
-	t.Setenv("TEST_ASSET_KUBE_APISERVER", program(t, "kube-apiserver"))
+	t.Setenv("TEST_ASSET_KUBE_APISERVER", apiServerProgram(t))
 	out, err := harness.Output("", envtest)
 	require.NoError(t, err)
 	require.Equal(t, "stored Active", out)

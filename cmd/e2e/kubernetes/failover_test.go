@@ -34,6 +34,7 @@ func TestKubernetesSurvivesMasterKills(t *testing.T) {
 	c.startControllers()
 	c.deploy("before")
 	leaders := c.leaders()
+	requireListMethod(t, g.store)
 
 	w := startWorkload(c, "load")
 	for range harness.Size(5, 1) {

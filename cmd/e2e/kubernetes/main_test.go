@@ -5,7 +5,8 @@
 //
 // Read the helpers first: guide_test.go (runs the commands of docs/guides/kubernetes.md),
 // controlplane_test.go (the processes), api_test.go (the client) and workload_test.go (the load and
-// its checks). With -short, only the migration test builds etcd and its tools.
+// its checks). With -short, only the migration test builds etcd and its tools. With -current-apiserver, the
+// tests run a newer API server than the other programs (apiserver_test.go).
 //
 // chart_test.go checks the rendered Helm chart. helm_test.go installs the chart under a real kubelet
 // (kubelet_test.go), which needs root, mmdebstrap and cgroup v2.

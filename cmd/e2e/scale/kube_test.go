@@ -42,9 +42,8 @@ const (
 	kubeClients = 64
 	// maxHistory is the default of history_bytes, above which the master compacts by itself.
 	maxHistory = 1 << 30
-	// catchUpRate and lightRate are the updates per second while a node catches up, and while files shrink.
-	catchUpRate = 1000
-	lightRate   = 200
+	// lightRate is the number of updates per second while files shrink.
+	lightRate = 200
 	// pageRate limits the pages per second beside the updates, so that lists do not take all of the CPU time.
 	pageRate = 10
 	// slowReadPatches adds 0.5 ms to every read of a file. Concurrent reads are delayed concurrently.
@@ -160,9 +159,20 @@ func (k *kubeCluster) testSustainedLoad(t *testing.T) {
 	requireEqual(t, k.Cluster)
 }
 
+// halfCapacity returns half of the updates per second that the cluster can serve, which it measures once. Nodes catch
+// up at that rate. A saturating load would leave them no CPU time, because all nodes share the same processors.
+func (k *kubeCluster) halfCapacity(t *testing.T) float64 {
+	if k.capacity == 0 {
+		updates := k.pods.StartUpdates(t.Context(), k.conns, kubeClients, 0)
+		updates.Wait(t.Context(), harness.Size(40*time.Second, time.Second))
+		k.capacity = finish(t, "updates at full speed", updates).Rate()
+	}
+	return k.capacity / 2
+}
+
 func (k *kubeCluster) testCrash(t *testing.T) {
 	for range harness.Size(3, 1) {
-		updates := k.pods.StartUpdates(t.Context(), k.conns, kubeClients, 0)
+		updates := k.pods.StartUpdates(t.Context(), k.conns, kubeClients, k.halfCapacity(t))
 		updates.Wait(t.Context(), harness.Size(10*time.Second, time.Second))
 		harness.LogAtMost(t, "time from kill -9 until the node serves", k.crash(t, updates), targetCrashRestart)
 	}
@@ -179,6 +189,7 @@ func (k *kubeCluster) testListAll(t *testing.T) {
 // It returns the number of snapshots that the node has installed, and the bytes that clients wrote
 // during the transfer.
 func (k *kubeCluster) testWipedNode(t *testing.T, target float64) (snapshots uint64, written int64) {
+	rate := k.halfCapacity(t)
 	node := healthyFollower(t, k.Cluster)
 	others := otherNodes(k.Cluster, node)
 	require.NoError(t, k.pods.Compact(t.Context(), k.connsTo(others...)[0]))
@@ -188,7 +199,7 @@ func (k *kubeCluster) testWipedNode(t *testing.T, target float64) (snapshots uin
 	size := k.pods.LiveBytes()
 	commit := status(t, k.Cluster, others[0]).Commit
 	before := k.pods.WrittenBytes()
-	updates := k.pods.StartUpdates(t.Context(), k.connsTo(others...), kubeClients, catchUpRate)
+	updates := k.pods.StartUpdates(t.Context(), k.connsTo(others...), kubeClients, rate)
 	start := time.Now()
 	require.NoError(t, k.Start(node))
 	var transfer time.Duration
@@ -220,7 +231,7 @@ func (k *kubeCluster) testWipedNode(t *testing.T, target float64) (snapshots uin
 	}
 	harness.LogAtLeast(t, "MB of keys and values per second during the transfer", float64(size)/1e6/transfer.Seconds(), target)
 	harness.LogAtMost(t, "snapshots installed", snapshots, 1)
-	harness.LogAtLeast(t, "throughput relative to the offered load", window.Rate()/catchUpRate, targetAchieved)
+	harness.LogAtLeast(t, "throughput relative to the offered load", window.Rate()/rate, targetAchieved)
 	harness.LogAtMost(t, "longest pause of the updates", window.Stall, targetPause)
 	requireEqual(t, k.Cluster)
 	k.verify(t, node, kubeload.Namespaces/20)

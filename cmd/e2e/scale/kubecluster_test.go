@@ -46,6 +46,8 @@ type kubeCluster struct {
 	largestFile atomic.Int64
 	// peakMemory is the highest resident memory that recordMemory has seen, in bytes.
 	peakMemory int64
+	// capacity is the number of updates per second at full speed, or 0 until halfCapacity has measured it.
+	capacity float64
 }
 
 // startKubeCluster starts an empty cluster that can be filled with values of the given total size.

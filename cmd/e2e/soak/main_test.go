@@ -5,7 +5,8 @@
 // One cluster with TLS and users goes through these phases under load:
 //
 //	release    The nodes run the previous release, and serve native, gRPC and JSON clients. Further
-//	           gRPC clients use leases, a lock and password logins.
+//	           gRPC clients use leases, a lock and password logins, and read objects of 15 kB as
+//	           Kubernetes does, through a watch with progress requests.
 //	upgrade    One node after the other is restarted with a build of the working tree. From then on,
 //	           an admin also adds, changes and deletes users and roles with etcd's calls.
 //	features   A rolling restart turns on continuous backup and a fast scrub. From then on, the nodes
@@ -28,10 +29,11 @@
 //	faults_test.go    the faults, and the evidence that each one took effect
 //	workload_test.go  the clients, and the piecewise check of their histories
 //	watch_test.go     the watchers and their checks
-//	session_test.go   the clients that run the checks of the next four files
+//	session_test.go   the clients that run the checks of the next five files
 //	lease_test.go     the leases
 //	lock_test.go      the lock
 //	login_test.go     the passwords and tokens
+//	object_test.go    the objects and progress requests
 //	users_test.go     etcd's calls for users and roles
 //	protocol_test.go  the three protocols
 //	usage_test.go     the growth of the nodes

@@ -20,12 +20,13 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/e2e/internal/harness"
 )
 
-// startSessions starts the clients that use leases, locks and passwords.
+// startSessions starts the clients that use leases, locks, passwords and progress requests.
 func (w *workload) startSessions() {
 	w.repeat("expired leases", leaseClients, 0, runLease)
 	w.repeat("lock holders", lockClients, 0, new(guarded).takeTurn)
 	w.repeat("logins", 1, harness.PollPause, runLogin)
 	w.repeat("refused passwords", 1, guessInterval, guessPassword)
+	w.repeat("reads from a watch cache", 1, objectInterval, readThroughWatch)
 
 	s := &session{endpoints: w.endpoints.Load}
 	lifelong, err := s.grantWithKey(w.t.Context(), lifelongTTL)

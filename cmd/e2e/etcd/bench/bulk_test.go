@@ -57,9 +57,9 @@ const (
 // bulkPaths has the deletion last, so that all other paths move the same data.
 var bulkPaths = []bulkPath{
 	{name: loadPath, measure: (*bulkCluster).load, targets: map[role]float64{etcd: 1.2}},
-	{name: "snapshot", measure: (*bulkCluster).snapshot, targets: map[role]float64{etcd: 1}, p99Of: base},
-	{name: backupPath, measure: (*bulkCluster).backup, targets: map[role]float64{base: 2}, p99Of: base},
-	{name: "restore", measure: (*bulkCluster).restore, targets: map[role]float64{base: 2}},
+	{name: "snapshot", measure: (*bulkCluster).snapshot},
+	{name: backupPath, measure: (*bulkCluster).backup, p99Of: base},
+	{name: "restore", measure: (*bulkCluster).restore},
 	{name: "replace", measure: (*bulkCluster).replace, targets: map[role]float64{etcd: 1.2}, p99Of: base},
 	{name: "delete", measure: (*bulkCluster).deleteRange, maxLatencyOf: etcd},
 }

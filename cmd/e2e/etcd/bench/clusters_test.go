@@ -272,13 +272,13 @@ func (c *cluster) warmHeap(b *testing.B) {
 }
 
 // baseName returns the commit or the file name of the earlier build.
-func baseName() string { return filepath.Base(cmp.Or(os.Getenv(baseEnv), harness.ThirdRelease)) }
+func baseName() string { return filepath.Base(cmp.Or(os.Getenv(baseEnv), harness.PreviousRelease)) }
 
 // baseBinary returns the binary of the earlier build.
 func baseBinary(b *testing.B) string {
 	value := os.Getenv(baseEnv)
 	if value == "" {
-		return harness.BinaryAt(b, harness.ThirdRelease)
+		return harness.BinaryAt(b, harness.PreviousRelease)
 	}
 	path := harness.FromRoot(b, value)
 	if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() {

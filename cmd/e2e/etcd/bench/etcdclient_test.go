@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -132,8 +133,22 @@ func startWatchedLoad(ctx context.Context, data *load.Data, r row, stores []load
 			return nil
 		})
 	}
+	if r.rate > 0 {
+		stores = []load.Store{pacedStore{stores[0], time.Tick(time.Duration(float64(time.Second) / r.rate))}}
+	}
 	w.Run = data.Start(ctx, r.load(), stores...)
 	return w, nil
+}
+
+// pacedStore is a load.Store whose Set first waits for a tick.
+type pacedStore struct {
+	load.Store
+	ticks <-chan time.Time
+}
+
+func (s pacedStore) Set(ctx context.Context, key string, value []byte) error {
+	<-s.ticks
+	return s.Store.Set(ctx, key, value)
 }
 
 // receive counts and checks events until the watch ends, and returns the reason. Each put creates

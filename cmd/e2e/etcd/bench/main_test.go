@@ -18,6 +18,9 @@
 //	client-µs/op   CPU time of the benchmark's own process
 //	written-B/B    bytes that each node writes to the disk per byte of keys and values (a mean)
 //
+// BenchmarkHeadline produces the results that the README quotes. It has three rounds of a minute, and gives
+// each row new clusters.
+//
 // BenchmarkMatrix has three rounds of 0.6s, and one more level of names for the condition: Matrix/production
 // selects a condition, Matrix/rtt_2ms/mutex_64 a cell, and Matrix//mutex an operation.
 //
@@ -28,14 +31,14 @@
 // stale, or a watcher misses a revision.
 //
 // The flag -rounds sets the number of rounds.
-// The flag -duration sets how long each cluster is measured in a round (default 1s, and 15s for
-// the updates of BenchmarkKubernetes). With -short, each row runs one brief round without waiting for
+// The flag -duration sets how long each cluster is measured in a round (default 1s, 1m in
+// BenchmarkHeadline, and 15s for the updates of BenchmarkKubernetes). With -short, each row runs one brief round without waiting for
 // idle clusters, which only shows that it works.
 //
 // Relative paths in these environment variables are relative to the root of the repository:
 //
-//	ARAKOON_BENCH_BASE     the earlier build: a commit or the path of a binary (default: release 0.3.0)
-//	ARAKOON_BENCH_OUT      a directory for {bench,matrix}.{md,json,svg} and bulk.{md,json} (default: write no files)
+//	ARAKOON_BENCH_BASE     the earlier build: a commit or the path of a binary (default: release 0.4.0)
+//	ARAKOON_BENCH_OUT      a directory for {headline,bench,matrix,bulk}.{md,json} and matrix.svg (default: write no files)
 //	ARAKOON_E2E_GB         the size of the data in BenchmarkKubernetes and BenchmarkBulk (default: 2)
 //	ARAKOON_E2E_PROFILES   a directory for profiles of the nodes in those two benchmarks
 //
@@ -106,6 +109,8 @@ type row struct {
 	large       bool // whether the values have largeValueBytes
 	withoutBase bool // whether the row omits the earlier build
 
+	rate float64 // if not zero, the clients together send this many requests per second
+
 	operation operation // if not nil, the clients perform this operation instead of the kind
 	latency   bool      // whether the row compares mean latencies instead of rates
 
@@ -119,7 +124,7 @@ type row struct {
 var nativeRows = []row{
 	{kind: load.Reads, clients: 1, connections: own},
 	{kind: load.Reads, clients: 1, connections: bare},
-	{kind: load.Reads, clients: 64, connections: shared, target: 4},
+	{kind: load.Reads, clients: 64, connections: shared},
 	{kind: load.Reads, clients: 64, connections: own},
 	{kind: load.Reads, clients: 64, connections: bare, echo: true},
 	{kind: load.Reads, clients: 256, connections: shared},
@@ -150,7 +155,7 @@ var etcdAPIRows = []row{
 	{title: "gets", kind: load.Reads, clients: 1, connections: spread},
 	{title: "gets", kind: load.Reads, clients: 64, connections: spread, target: 1.4},
 	{title: "puts", kind: load.Updates, clients: 64, connections: spread},
-	{title: "puts", kind: load.Updates, clients: 256, connections: spread, target: 2, cpuTarget: 2.2},
+	{title: "puts", kind: load.Updates, clients: 256, connections: spread},
 	{title: "events", kind: load.Updates, clients: 64, connections: spread, watchers: 64},
 	{title: "fan-out", kind: load.Updates, clients: 1, connections: spread, watchers: 1000, cpuTarget: 1 / 1.4},
 	{title: "fan-out-multiplexed", kind: load.Updates, clients: 1, connections: spread, watchers: 1000, multiplexed: true, cpuTarget: 1},

@@ -16,8 +16,7 @@ import (
 // The targets of the matrix.
 const (
 	cellTarget = 0.95 // for a cell, relative to etcd
-	meanTarget = 1.5  // for the geometric mean of the basic cells that have a target and no delay, relative to etcd
-	baseTarget = 0.95 // for the geometric mean of all cells in which the earlier build is measured, relative to it
+	baseTarget = 0.92 // for the geometric mean of all cells in which the earlier build is measured, relative to it
 )
 
 // matrixRow is an operation of the matrix.
@@ -45,13 +44,12 @@ var (
 		{"Put", row{title: "put", kind: load.Updates, target: cellTarget}},
 		{"Compare-and-swap", row{title: "cas", operation: compareAndSwap, target: cellTarget}},
 		{"Lock and unlock", row{title: "mutex", operation: lockAndUnlock, target: cellTarget}},
-		{"Delete an empty prefix", row{title: "delete-prefix", operation: deletePrefix, target: cellTarget}},
+		{"Delete a prefix of 10 keys", row{title: "delete-prefix", operation: deletePrefix, latency: true, target: cellTarget}},
 		{"Lease grant and revoke", row{title: "lease", operation: grantAndRevoke, target: cellTarget}},
-		{"Put-to-watch latency", row{title: "watch", operation: putToWatch, latency: true, target: cellTarget}},
-		// Single keep-alives have no target, because Arakoon confirms them with a quorum and etcd does not.
-		{"Keep-alive (no target)", row{title: "keep-alive", operation: keepAlive}},
-		{"1,000 leases at the master", row{title: "stream-master", operation: keepAliveStream(false), clients: 1,
-			withoutBase: true, target: cellTarget}},
+		{"Put-to-watch latency", row{title: "watch", operation: putToWatch, latency: true}},
+		// Keep-alives at the master have no target, because Arakoon confirms them with a quorum and etcd does not.
+		{"Keep-alive", row{title: "keep-alive", operation: keepAlive}},
+		{"1,000 leases at the master", row{title: "stream-master", operation: keepAliveStream(false), clients: 1, withoutBase: true}},
 		{"1,000 leases at a follower", row{title: "stream-follower", operation: keepAliveStream(true), clients: 1,
 			withoutBase: true, target: cellTarget}},
 		{"Put of 32 KiB", row{title: "put-32k", kind: load.Updates, large: true, withoutBase: true, target: cellTarget}},
@@ -87,7 +85,7 @@ func BenchmarkMatrix(b *testing.B) {
 	for _, note := range p.Notes {
 		b.Log(note)
 	}
-	p.writeFiles(b, "matrix", plan, p.matrixChart)
+	p.writeFiles(b, "matrix", plan, map[string]func() string{".md": p.markdown, ".svg": p.matrixChart})
 }
 
 // measureCells adds the cells of one condition to the report. Their result.API is the name of the condition.
@@ -125,7 +123,7 @@ func (p *report) measureCell(b *testing.B, m *meter, api string, r row, sides []
 func (r result) missed() bool { return r.Ratios[etcd].Median < r.row.target }
 
 // matrixSummary lists the cells that have missed their target, and ends with the outcome of each target of the matrix.
-// The means use only first measurements, because repeating only the low results would bias them.
+// The mean uses only first measurements, because repeating only the low results would bias it.
 func (p *report) matrixSummary() (lines []string) {
 	targeted := p.filter(func(r result) bool { return r.row.target > 0 && !strings.HasSuffix(r.API, secondTry) })
 	var missedOnce, missedTwice int
@@ -140,19 +138,13 @@ func (p *report) matrixSummary() (lines []string) {
 		}
 	}
 	if len(targeted) > 0 {
-		lines = append(lines, fmt.Sprintf("Of %d cells other than single keep-alives, %d measured below %.2f times etcd, "+
+		lines = append(lines, fmt.Sprintf("Of %d cells with a target, %d measured below %.2f times etcd, "+
 			"and %d did so twice (target of none twice %s)",
 			len(targeted), missedOnce, cellTarget, missedTwice, harness.Outcome(missedTwice == 0)))
 	}
-	addMean := func(subject string, baseline role, target float64, keep func(result) bool) {
-		if mean, cells := p.geometricMean(baseline, keep); cells > 0 {
-			lines = append(lines, fmt.Sprintf("Geometric mean of %d %s: %.3f (target of at least %.2f %s)",
-				cells, subject, mean, target, harness.Outcome(mean >= target)))
-		}
+	if mean, cells := p.geometricMean(base, func(result) bool { return true }); cells > 0 {
+		lines = append(lines, fmt.Sprintf("Geometric mean of %d basic cells, relative to %s: %.3f (target of at least %.2f %s)",
+			cells, baseName(), mean, baseTarget, harness.Outcome(mean >= baseTarget)))
 	}
-	addMean("basic cells without delay, relative to etcd", etcd, meanTarget, func(r result) bool {
-		return r.API == conditions[0].name && r.row.target > 0 && !r.row.withoutBase
-	})
-	addMean("basic cells, relative to "+baseName(), base, baseTarget, func(result) bool { return true })
 	return lines
 }

@@ -10,6 +10,8 @@ import (
 
 // The dimensions of the matrix, in pixels.
 const (
+	margin     = 24
+	legendSize = 14
 	matrixLeft = 210
 	matrixTop  = 154
 	cellWidth  = 112
@@ -20,11 +22,16 @@ const (
 
 // The colours of the cells.
 const (
-	fasterColour   = "#a5cbf3"
-	metColour      = "#dcebfa"
-	missedColour   = "#fbd0a8"
-	noTargetColour = "#eceff2"
+	fasterColour  = "#a5cbf3"
+	similarColour = "#dcebfa"
+	slowerColour  = "#fbd0a8"
 )
+
+// fasterRatio is the lowest ratio of a cell with fasterColour.
+const fasterRatio = 1.5
+
+// drawing is a chart in progress.
+type drawing struct{ svg.Drawing }
 
 const centred = `text-anchor="middle" `
 
@@ -63,26 +70,24 @@ func (p *report) matrixChart() string {
 
 	y := matrixTop + len(matrixRows)*cellHeight + groupGap
 	for i, entry := range []struct{ colour, meaning string }{
-		{fasterColour, fmt.Sprint("at least ", meanTarget)},
-		{metColour, fmt.Sprint("at least ", cellTarget)},
-		{missedColour, "lower, and therefore measured twice"},
+		{fasterColour, fmt.Sprint("at least ", fasterRatio)},
+		{similarColour, fmt.Sprint("at least ", cellTarget)},
+		{slowerColour, "lower (two ratios are two measurements)"},
 	} {
 		left := matrixLeft + i*(cellWidth+margin)
-		d.bar(left, y, barHeight, entry.colour)
-		d.Text(left+barHeight+6, y+12, svg.Grey, entry.meaning)
+		d.Rect(left, y, legendSize, legendSize, entry.colour)
+		d.Text(left+legendSize+6, y+12, svg.Grey, entry.meaning)
 	}
-	return d.Document(x-groupGap+margin, y+barHeight+margin/2)
+	return d.Document(x-groupGap+margin, y+legendSize+margin/2)
 }
 
 // cell draws the result r of the report p, with its top left corner at x and y.
 func (d *drawing) cell(x, y int, p *report, r result) {
-	colour := metColour
-	switch {
-	case r.row.target == 0:
-		colour = noTargetColour
-	case r.missed():
-		colour = missedColour
-	case r.Ratios[etcd].Median >= meanTarget:
+	colour := similarColour
+	switch ratio := r.Ratios[etcd].Median; {
+	case ratio < cellTarget:
+		colour = slowerColour
+	case ratio >= fasterRatio:
 		colour = fasterColour
 	}
 	ratios := fmt.Sprintf("%.2f×", r.Ratios[etcd].Median)

@@ -76,6 +76,10 @@ type sample struct {
 	// Disturbed is set if another cluster was busy during the measurement.
 	Disturbed bool `json:"disturbed,omitempty"`
 
+	// Only BenchmarkHeadline sets the memory of the largest node, in MB. It is the mean over the measurement.
+	AnonymousMB float64 `json:"anonymous_mb,omitempty"`
+	ResidentMB  float64 `json:"resident_mb,omitempty"`
+
 	// Only BenchmarkBulk sets the length of the operation, and the latencies of the background workload.
 	Seconds float64   `json:"seconds,omitempty"`
 	Writer  latencies `json:"writer,omitzero"`

@@ -44,6 +44,23 @@ var memoryLoads = []memoryLoad{
 // memoryUse holds the highest values among the nodes of a cluster, in MB.
 type memoryUse struct{ anonymous, resident, peak float64 }
 
+func memoryOf(pids []int) (used memoryUse, err error) {
+	for _, pid := range pids {
+		resident, peak, err := harness.Memory(pid)
+		if err != nil {
+			return used, err
+		}
+		anonymous, err := harness.AnonymousMemory(pid)
+		if err != nil {
+			return used, err
+		}
+		used.anonymous = max(used.anonymous, float64(anonymous)/1e6)
+		used.resident = max(used.resident, float64(resident)/1e6)
+		used.peak = max(used.peak, float64(peak)/1e6)
+	}
+	return used, nil
+}
+
 // BenchmarkMemory measures the memory of nodes without a memory limit, directly after each load. Its
 // sub-benchmarks have names of the form LOAD/STORE. Each has a new cluster, which runs alone.
 func BenchmarkMemory(b *testing.B) {
@@ -110,16 +127,8 @@ func (l memoryLoad) measure(b *testing.B, c *cluster, endpoints []string) memory
 	}
 	require.NoError(b, writers.Wait())
 
-	var used memoryUse
-	for _, pid := range c.pids {
-		resident, peak, err := harness.Memory(pid)
-		require.NoError(b, err)
-		anonymous, err := harness.AnonymousMemory(pid)
-		require.NoError(b, err)
-		used.anonymous = max(used.anonymous, float64(anonymous)/1e6)
-		used.resident = max(used.resident, float64(resident)/1e6)
-		used.peak = max(used.peak, float64(peak)/1e6)
-	}
+	used, err := memoryOf(c.pids)
+	require.NoError(b, err)
 	b.ReportMetric(0, "ns/op")
 	b.ReportMetric(float64(puts)/time.Since(start).Seconds(), "ops/s")
 	b.ReportMetric(nodesCPU(puts), "nodes-µs/op")

@@ -119,15 +119,27 @@ func lockAndUnlock(ctx context.Context, c *operationClient) (request, error) {
 	}, nil
 }
 
-// deletePrefix deletes an empty prefix, so that the rate does not include the puts that would refill it.
-func deletePrefix(_ context.Context, c *operationClient) (request, error) {
+// prefixKeys is the number of keys that deletePrefix deletes.
+const prefixKeys = 10
+
+// deletePrefix deletes the keys with a prefix. The transaction that creates them again is not part of the latency.
+func deletePrefix(ctx context.Context, c *operationClient) (request, error) {
+	var puts []clientv3.Op
+	for i := range int64(prefixKeys) {
+		puts = append(puts, clientv3.OpPut(fmt.Sprint(c.prefix, i), numberedValue(i)))
+	}
+	fill := func() error {
+		_, err := c.spread.Txn(ctx).Then(puts...).Commit()
+		return err
+	}
 	return func(ctx context.Context) error {
 		response, err := c.spread.Delete(ctx, c.prefix, clientv3.WithPrefix())
 		if err != nil {
 			return err
 		}
-		return expect("the number of deleted keys", response.Deleted, 0)
-	}, nil
+		c.background.Go(fill)
+		return expect("the number of deleted keys", response.Deleted, prefixKeys)
+	}, fill()
 }
 
 func grantAndRevoke(_ context.Context, c *operationClient) (request, error) {

@@ -35,18 +35,6 @@ func TestRatiosAreTakenWithinRounds(t *testing.T) {
 	mean, _ := p.geometricMean(base, func(result) bool { return true })
 	require.InDelta(t, 0.6, mean, 1e-9)
 	require.NotContains(t, p.markdown(), "echo server", "a baseline without samples has no table")
-	require.NoError(t, xml.Unmarshal([]byte(p.chart()), new(struct{})))
-}
-
-func TestChartShowsRowsThatTheBenchmarkMeasures(t *testing.T) {
-	var p report
-	for api, rows := range map[string][]row{nativeAPI: nativeRows, tlsAPI: tlsRows, etcdAPI: etcdAPIRows} {
-		for _, r := range rows {
-			samples := map[role][]sample{ours: samplesWithRates(3000), etcd: samplesWithRates(1000)}
-			p.Rows = append(p.Rows, newResult(r.name(), api, r, samples))
-		}
-	}
-	require.Equal(t, 6, strings.Count(p.chart(), "3.0× (3,000/s)"))
 }
 
 func TestMatrixReportsBothMeasurementsButAveragesOnlyTheFirst(t *testing.T) {
@@ -70,9 +58,8 @@ func TestMatrixReportsBothMeasurementsButAveragesOnlyTheFirst(t *testing.T) {
 	require.Equal(t, []string{
 		"rtt_0ms/get_1_spread MISSED the target of 0.95 with 0.500, and then measured 1.100",
 		"production/put-32k_64_spread MISSED the target of 0.95 with 0.900, and then measured 0.800",
-		"Of 5 cells other than single keep-alives, 2 measured below 0.95 times etcd, and 1 did so twice (target of none twice MISSED)",
-		"Geometric mean of 2 basic cells without delay, relative to etcd: 2.000 (target of at least 1.50 met)",
-		"Geometric mean of 4 basic cells, relative to " + baseName() + ": 0.500 (target of at least 0.95 MISSED)",
+		"Of 5 cells with a target, 2 measured below 0.95 times etcd, and 1 did so twice (target of none twice MISSED)",
+		"Geometric mean of 4 basic cells, relative to " + baseName() + ": 0.500 (target of at least 0.92 MISSED)",
 	}, p.matrixSummary())
 	require.Equal(t, 1, strings.Count(p.matrixChart(), "50.00×"), "a stream has only one cell")
 	require.Contains(t, p.matrixChart(), "0.90×, 0.80×")

@@ -204,11 +204,14 @@ func (p *report) geometricMean(baseline role, keep func(result) bool) (mean floa
 	return math.Exp(sum / float64(rows)), rows
 }
 
-// write writes the output files of all benchmarks but the matrix.
-func (p *report) write(b *testing.B) { p.writeFiles(b, "bench", defaultSchedule(), p.chart) }
+// write writes the output files of the benchmarks that have none of their own.
+func (p *report) write(b *testing.B) {
+	p.writeFiles(b, "bench", defaultSchedule(), map[string]func() string{".md": p.markdown})
+}
 
-// writeFiles writes name.md, name.json and name.svg if harness.OutEnv is set and the benchmark has passed.
-func (p *report) writeFiles(b *testing.B, name string, plan schedule, chart func() string) {
+// writeFiles writes name.json, and a file for each extension in formats, if harness.OutEnv is set and the benchmark
+// has passed.
+func (p *report) writeFiles(b *testing.B, name string, plan schedule, formats map[string]func() string) {
 	if len(p.Rows) == 0 || b.Failed() {
 		return
 	}
@@ -219,11 +222,11 @@ func (p *report) writeFiles(b *testing.B, name string, plan schedule, chart func
 	p.Names = roleNames()
 	encoded, err := json.MarshalIndent(p, "", " ")
 	require.NoError(b, err)
-	harness.WriteResults(b, map[string]string{
-		name + ".md":   p.markdown(),
-		name + ".json": string(encoded) + "\n",
-		name + ".svg":  chart(),
-	})
+	files := map[string]string{name + ".json": string(encoded) + "\n"}
+	for extension, format := range formats {
+		files[name+extension] = format()
+	}
+	harness.WriteResults(b, files)
 }
 
 // roleNames returns the display name of each role.
@@ -283,6 +286,16 @@ func (p *report) table(b *strings.Builder, baseline role) {
 			fmt.Sprintf("%.1f / %.1f", our.NodesMicros, their.NodesMicros))
 	}
 	_ = t.Flush() // Writing to a strings.Builder cannot fail.
+}
+
+// find returns the result of the named row, if that row was compared with etcd.
+func (p *report) find(api, name string) (result, bool) {
+	for _, r := range p.Rows {
+		if r.API == api && r.row.name() == name && len(r.Samples[etcd]) > 0 {
+			return r, true
+		}
+	}
+	return result{}, false
 }
 
 func (p *report) filter(keep func(result) bool) []result {

@@ -21,10 +21,10 @@ const (
 
 // These commits are arguments for [BinaryAt].
 const (
-	// PreviousRelease is release 0.4.0, from which the upgrade tests start. Its protocol version is PreviousVersion.
+	// PreviousRelease is release 0.4.0, from which the upgrade tests start, and with which the benchmarks compare.
+	// Its protocol version is PreviousVersion.
 	PreviousRelease = "ca9075dc"
-	// ThirdRelease is release 0.3.0. The targets of the benchmarks are relative to it, and its files and
-	// backups must stay readable.
+	// ThirdRelease is release 0.3.0. Its files and backups must stay readable.
 	ThirdRelease = "79a19042"
 	// SecondRelease is release 0.2.0, whose protocol version is core.OldestVersion. It serves in negative
 	// controls, and in the tests of what protocol version 7 has introduced.

@@ -16,7 +16,9 @@ import (
 
 const (
 	// BatchKeys is the number of keys in one transaction of Fill, and the most in one of DeleteMarked.
-	BatchKeys = 100
+	// A transaction has fewer keys if their values could exceed batchBytes.
+	BatchKeys  = 100
+	batchBytes = 1 << 20
 	// BatchClients is the number of such transactions in flight.
 	BatchClients = 8
 
@@ -26,7 +28,7 @@ const (
 // Fill creates keys until there are total of them. It returns the measurements of its transactions.
 // A failed transaction is counted there and retried, so that one failure does not waste a long load.
 func (d *Data) Fill(ctx context.Context, conns Conns, total int) (load.Window, error) {
-	window, err := inBatches(ctx, conns, d.created, total, d.create)
+	window, err := d.inBatches(ctx, conns, d.created, total, d.create)
 	if err != nil {
 		return window, err
 	}
@@ -40,7 +42,7 @@ func (d *Data) Fill(ctx context.Context, conns Conns, total int) (load.Window, e
 func (d *Data) create(ctx context.Context, kv pb.KVClient, first, end int) error {
 	var puts []*pb.RequestOp
 	for i := first; i < end; i++ {
-		puts = append(puts, putOp(d.key(i), value(i, 1)))
+		puts = append(puts, putOp(d.key(i), d.value(i, 1)))
 	}
 	response, err := kv.Txn(ctx, ifUnchanged(d.key(first), 0, puts...))
 	if err != nil {
@@ -73,7 +75,7 @@ func (d *Data) MarkForDeletion() {
 
 // DeleteMarked deletes the keys that MarkForDeletion has selected. It treats failures as Fill does.
 func (d *Data) DeleteMarked(ctx context.Context, conns Conns) (load.Window, error) {
-	return inBatches(ctx, conns, 0, d.created, d.deleteMarked)
+	return d.inBatches(ctx, conns, 0, d.created, d.deleteMarked)
 }
 
 func (d *Data) deleteMarked(ctx context.Context, kv pb.KVClient, first, end int) error {
@@ -134,14 +136,17 @@ func (d *Data) deleteNamespaces(ctx context.Context, kv pb.KVClient, namespaces 
 
 // inBatches calls send concurrently for batches of the keys from first up to end. It retries a
 // batch for up to requestTimeout, so send must be idempotent.
-func inBatches(ctx context.Context, conns Conns, first, end int, send func(ctx context.Context, kv pb.KVClient, first, end int) error) (load.Window, error) {
+func (d *Data) inBatches(ctx context.Context, conns Conns, first, end int,
+	send func(ctx context.Context, kv pb.KVClient, first, end int) error,
+) (load.Window, error) {
+	keys := min(BatchKeys, int(batchBytes/(2*d.minValueBytes)))
 	recorder := load.NewRecorder()
 	sendWithRetries := func(ctx context.Context, client, from int) error {
 		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 		defer cancel()
 		start := time.Now()
 		for {
-			err := send(ctx, conns.of(client), from, min(from+BatchKeys, end))
+			err := send(ctx, conns.of(client), from, min(from+keys, end))
 			if err == nil {
 				recorder.Ack(client, time.Since(start))
 				return nil
@@ -157,7 +162,7 @@ func inBatches(ctx context.Context, conns Conns, first, end int, send func(ctx c
 	for client := range BatchClients {
 		group.Go(func() error {
 			for {
-				from := first + int(batches.Add(1)-1)*BatchKeys
+				from := first + int(batches.Add(1)-1)*keys
 				if from >= end {
 					return nil
 				}

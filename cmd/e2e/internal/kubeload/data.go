@@ -1,9 +1,9 @@
 // Package kubeload generates a load on the etcd API that is shaped like that of Kubernetes, and
 // verifies every response. It works with Arakoon and with the real etcd.
 //
-// Keys are spread over 1,000 namespaces, and are written in random order. Values have 2 to 4 kB, of
-// which half is compressible. A value is a function of its key and the key's version, so a [Data]
-// needs only eight bytes of memory per key.
+// Keys are spread over 1,000 namespaces, and are written in random order. Values have 2 to 4 kB by
+// default, of which half is compressible. A value is a function of its key and the key's version, so a
+// [Data] needs only eight bytes of memory per key.
 //
 //	data := kubeload.New("/registry/pods/", keys)
 //	_, err := data.Fill(ctx, conns, keys)
@@ -18,6 +18,7 @@
 //	requests.go  conditional updates, gets and compactions
 //	bulk.go      creating and deleting many keys
 //	list.go      paged lists
+//	cache.go     reads from a watch cache, which depend on progress requests
 //	refusals.go  repeating requests that a node has refused as not executed
 package kubeload
 
@@ -40,15 +41,15 @@ const (
 	// Namespaces is the number of namespaces. Each has about the same number of keys.
 	Namespaces = 1000
 
-	minValueBytes = 2000
-	maxValueBytes = 4000
+	// defaultValueBytes is the mean size of the values of New.
+	defaultValueBytes = 3000
 	// poolBytes is far larger than the window of a compressor, which would otherwise find the
 	// random half of a value in other values.
 	poolBytes = 128 << 20
 )
 
-// KeysFor returns the number of keys whose values have about the given total size in bytes.
-func KeysFor(size int64) int { return int(size / ((minValueBytes + maxValueBytes) / 2)) }
+// KeysFor returns the number of keys of New whose values have about the given total size in bytes.
+func KeysFor(size int64) int { return int(size / defaultValueBytes) }
 
 // pool holds the bytes of all values, in alternating blocks of random bytes and of constant text.
 var pool = sync.OnceValue(func() []byte {
@@ -81,6 +82,8 @@ func (s state) version() int64 { return int64(s & (1<<versionBits - 1)) }
 // MarkForDeletion, and no list between MarkForDeletion and the end of DeleteMarked.
 type Data struct {
 	prefix string
+	// minValueBytes is the size of the smallest value. The largest has twice that size.
+	minValueBytes uint64
 	// states holds the latest state of each key that a response has shown.
 	states []atomic.Uint64
 	// created is the number of keys that Fill has created.
@@ -102,9 +105,12 @@ type Data struct {
 }
 
 // New returns a Data without keys, which Fill can grow to the given capacity.
-func New(prefix string, capacity int) *Data {
+func New(prefix string, capacity int) *Data { return NewSized(prefix, capacity, defaultValueBytes) }
+
+// NewSized is like New, for values with the given mean size in bytes.
+func NewSized(prefix string, capacity, valueBytes int) *Data {
 	pool() // This takes a moment, which must not be part of a measurement.
-	return &Data{prefix: prefix, states: make([]atomic.Uint64, capacity)}
+	return &Data{prefix: prefix, minValueBytes: uint64(valueBytes * 2 / 3), states: make([]atomic.Uint64, capacity)}
 }
 
 // Keys returns the number of keys, without those that are marked for deletion.
@@ -189,10 +195,10 @@ func (d *Data) index(key []byte) (i int, ok bool) {
 }
 
 // value returns the value of key i in the given version. The caller must not modify it.
-func value(i int, version int64) []byte {
+func (d *Data) value(i int, version int64) []byte {
 	h := hash(uint64(i)<<versionBits | uint64(version))
-	at := h % (poolBytes - maxValueBytes)
-	return pool()[at : at+minValueBytes+hash(h)%(maxValueBytes-minValueBytes+1)]
+	at := h % (poolBytes - 2*d.minValueBytes)
+	return pool()[at : at+d.minValueBytes+hash(h)%(d.minValueBytes+1)]
 }
 
 // entryBytes returns the size of key i and its value in the given version, or 0 for version 0.
@@ -200,7 +206,7 @@ func (d *Data) entryBytes(i int, version int64) int64 {
 	if version == 0 {
 		return 0
 	}
-	return int64(d.keyBytes() + len(value(i, version)))
+	return int64(d.keyBytes() + len(d.value(i, version)))
 }
 
 func (d *Data) state(i int) state { return state(d.states[i].Load()) }
@@ -235,7 +241,7 @@ func (d *Data) check(i int, kv *mvccpb.KeyValue, atLeast state) error {
 		return wrong("key %s has version %d at revision %d, although version %d was acknowledged at revision %d",
 			kv.Key, kv.Version, kv.ModRevision, atLeast.version(), atLeast.revision())
 	}
-	if !bytes.Equal(kv.Value, value(i, kv.Version)) {
+	if !bytes.Equal(kv.Value, d.value(i, kv.Version)) {
 		return wrong("key %s has a value of %d bytes that was not written as its version %d", kv.Key, len(kv.Value), kv.Version)
 	}
 	return nil

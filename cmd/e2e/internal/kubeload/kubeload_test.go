@@ -20,8 +20,9 @@ func TestValuesAreHalfCompressible(t *testing.T) {
 	w, err := flate.NewWriter(&compressed, flate.DefaultCompression)
 	require.NoError(t, err)
 	const size = 600_000
+	d := New("/pods/", 0)
 	for i := range KeysFor(size) {
-		_, err := w.Write(value(i, 1))
+		_, err := w.Write(d.value(i, 1))
 		require.NoError(t, err)
 	}
 	require.NoError(t, w.Close())
@@ -49,7 +50,7 @@ func TestListRejectsWrongPages(t *testing.T) {
 	read := func(change func(*pb.RangeResponse)) error {
 		page := &pb.RangeResponse{Header: &pb.ResponseHeader{Revision: 8}, Count: keys, More: true}
 		for i := range keys {
-			page.Kvs = append(page.Kvs, &mvccpb.KeyValue{Key: d.key(i), Value: value(i, 2), ModRevision: 7, Version: 2})
+			page.Kvs = append(page.Kvs, &mvccpb.KeyValue{Key: d.key(i), Value: d.value(i, 2), ModRevision: 7, Version: 2})
 		}
 		slices.SortFunc(page.Kvs, func(a, b *mvccpb.KeyValue) int { return bytes.Compare(a.Key, b.Key) })
 		change(page)
@@ -80,4 +81,18 @@ func TestDeletionSparesATenthOfTheKeys(t *testing.T) {
 	d.MarkForDeletion()
 	require.InDelta(t, 10_000, d.Keys(), 300)
 	require.InDelta(t, 1000, d.countBetween(0, Namespaces/10), 100)
+}
+
+func TestCacheRejectsEventsAfterTheirProgressNotification(t *testing.T) {
+	d := New("/pods/", 1)
+	d.created = 1
+	c := &Cache{data: d, revision: 7, states: []state{newState(7, 1)}}
+	update := func(revision, version int64) *pb.WatchResponse {
+		kv := &mvccpb.KeyValue{Key: d.key(0), Value: d.value(0, version), ModRevision: revision, Version: version}
+		return &pb.WatchResponse{Events: []*mvccpb.Event{{Kv: kv}}}
+	}
+	require.NoError(t, c.apply(update(8, 2)))
+	require.ErrorContains(t, c.apply(update(9, 4)), "not the next one")
+	require.NoError(t, c.apply(&pb.WatchResponse{Header: &pb.ResponseHeader{Revision: 10}}))
+	require.ErrorContains(t, c.apply(update(10, 3)), "after it had reached revision 10")
 }

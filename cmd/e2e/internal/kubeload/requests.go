@@ -27,28 +27,33 @@ type Conns []pb.KVClient
 
 // Dial returns a plaintext connection to each endpoint, given as host:port. The connections are
 // closed when the test ends.
-func Dial(t testing.TB, endpoints ...string) Conns {
+func Dial(t testing.TB, endpoints ...string) (conns Conns) {
+	t.Helper()
+	for _, endpoint := range endpoints {
+		conns = append(conns, pb.NewKVClient(Connect(t, endpoint)))
+	}
+	return conns
+}
+
+// Connect is like Dial for one endpoint, and returns a connection that serves all of etcd's services.
+func Connect(t testing.TB, endpoint string) *grpc.ClientConn {
 	t.Helper()
 	// A longer delay would be measured as part of the time that a node needs to restart.
 	const reconnectDelay = 20 * time.Millisecond
 	// A fixed window saves the pings with which gRPC estimates the bandwidth.
 	const windowBytes = 16 << 20
-	var conns Conns
-	for _, endpoint := range endpoints {
-		conn, err := grpc.NewClient("passthrough:///"+endpoint,
-			grpc.WithTransportCredentials(insecure.NewCredentials()),
-			grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(math.MaxInt32)),
-			grpc.WithStaticConnWindowSize(windowBytes),
-			grpc.WithStaticStreamWindowSize(windowBytes),
-			grpc.WithConnectParams(grpc.ConnectParams{
-				Backoff:           backoff.Config{BaseDelay: reconnectDelay, Multiplier: 1, MaxDelay: reconnectDelay},
-				MinConnectTimeout: requestTimeout,
-			}))
-		require.NoError(t, err)
-		t.Cleanup(func() { _ = conn.Close() }) // No request is in flight.
-		conns = append(conns, pb.NewKVClient(conn))
-	}
-	return conns
+	conn, err := grpc.NewClient("passthrough:///"+endpoint,
+		grpc.WithTransportCredentials(insecure.NewCredentials()),
+		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(math.MaxInt32)),
+		grpc.WithStaticConnWindowSize(windowBytes),
+		grpc.WithStaticStreamWindowSize(windowBytes),
+		grpc.WithConnectParams(grpc.ConnectParams{
+			Backoff:           backoff.Config{BaseDelay: reconnectDelay, Multiplier: 1, MaxDelay: reconnectDelay},
+			MinConnectTimeout: requestTimeout,
+		}))
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = conn.Close() }) // No request is in flight.
+	return conn
 }
 
 func (c Conns) of(client int) pb.KVClient { return c[client%len(c)] }
@@ -76,7 +81,7 @@ func (d *Data) Update(ctx context.Context, kv pb.KVClient) error {
 	for {
 		known := d.state(i)
 		next := known.version() + 1
-		response, err := kv.Txn(ctx, ifUnchanged(key, known.revision(), putOp(key, value(i, next))))
+		response, err := kv.Txn(ctx, ifUnchanged(key, known.revision(), putOp(key, d.value(i, next))))
 		if err != nil {
 			return err
 		}
