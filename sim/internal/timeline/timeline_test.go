@@ -93,7 +93,7 @@ func TestTimelineAgreesWithTheRun(t *testing.T) {
 	for _, how := range []string{"power", "crash", "stop"} {
 		require.Positive(t, ends[how], how)
 	}
-	require.Greater(t, calls, 20*int(seeds))
+	require.Greater(t, calls, 50)
 	require.Positive(t, stops)
 	require.Positive(t, cuts)
 }
