@@ -43,7 +43,7 @@ func buildAPIServer(dir string) error {
 		return err
 	}
 	release := strings.Split(currentVersion, ".")
-	module := fmt.Sprintf("module apiserver\n\ngo 1.26.0\n\nrequire k8s.io/kubernetes v%s\n\n", currentVersion)
+	module := fmt.Sprintf("module apiserver\n\ngo 1.27.0\n\nrequire k8s.io/kubernetes v%s\n\n", currentVersion)
 	for _, path := range staged {
 		module += fmt.Sprintf("replace %s => %[1]s v0.%s.%s\n", path, release[1], release[2])
 	}

@@ -1,6 +1,6 @@
 module github.com/openvstorage/arakoon-go/docs/deploy/tools
 
-go 1.26.0
+go 1.27.0
 
 tool (
 	github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod

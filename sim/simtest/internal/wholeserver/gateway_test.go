@@ -140,7 +140,9 @@ func (g *gateway) stream(ctx context.Context, desc *grpc.StreamDesc, cc *grpc.Cl
 		defer close(s.opened)
 		var responses io.Reader // closed by package http at its end, or once ctx is done
 		responses, s.err = g.post(ctx, method, body)
-		s.responses = json.NewDecoder(responses)
+		if s.err == nil {
+			s.responses = json.NewDecoder(responses)
+		}
 	}()
 	return s, nil
 }
