@@ -13,6 +13,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/changefeed"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/watch"
+	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
 // watched is a store with one watcher, and that watcher's client.
@@ -85,7 +86,7 @@ func TestChangeFeed_AWatchersCopyIsExact(t *testing.T) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		prefix, maxBytes := []string{"", "a", "bx"}[seed%3], 1<<rng.IntN(9)
 		w := watchStore(onDisk(simdisk.NewMem(0), Options{ChangeFeedBytes: 300 << rng.IntN(8)}), prefix)
-		var copied watch.Copy
+		var copied client.Copy
 		states := map[core.Instance]map[string][]byte{0: {}}
 		take := func() bool {
 			batches, more := w.next(t, maxBytes)

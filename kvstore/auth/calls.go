@@ -95,7 +95,7 @@ func (p *Policy) disable() {
 }
 
 func (p *Policy) addEtcdUser(c command.AuthCall) error {
-	u := user{name: StoredName(c.User), origin: addedThroughEtcd}
+	u := user{name: command.StoredName(c.User), origin: addedThroughEtcd}
 	switch {
 	case c.User == "":
 		return ErrUserEmpty
@@ -126,7 +126,7 @@ func (u *user) setEtcdPassword(c command.AuthCall) error {
 // completePassword has no effect if the password has been set again since the node verified it. The old password would
 // otherwise become valid again.
 func (p *Policy) completePassword(c command.AuthCall) error {
-	name := StoredName(c.User)
+	name := command.StoredName(c.User)
 	if c.Bcrypt == "" || p.IncompleteHash(name) != c.Bcrypt {
 		return nil
 	}
@@ -137,7 +137,7 @@ func (p *Policy) completePassword(c command.AuthCall) error {
 }
 
 func (p *Policy) changeEtcdUser(c command.AuthCall) (err error) {
-	name := StoredName(c.User)
+	name := command.StoredName(c.User)
 	dethrones := c.Op == command.UserDelete || c.Op == command.UserRevokeRole && c.Role == Root
 	if !p.off && name == Root && dethrones {
 		return ErrInvalidChange

@@ -98,10 +98,10 @@ func TestAuthCall_NamesGiveNoRights(t *testing.T) {
 		require.Error(t, p.CheckQuery("alice", command.Get{Key: "a"}), name)
 	}
 	p := withRole(t, command.Anonymous, "r", permit("r", command.ReadWriteAccess, "\x00", noEnd))
-	require.NoError(t, p.RequireEtcd(StoredName(command.Anonymous), command.RoleWrite, "a", ""))
+	require.NoError(t, p.RequireEtcd(command.StoredName(command.Anonymous), command.RoleWrite, "a", ""))
 	require.Error(t, p.RequireEtcd(command.Anonymous, command.RoleRead, "a", ""))
 	require.Error(t, p.RequireEtcd(command.UserNamed(command.EtcdAnonymous), command.RoleRead, "a", ""))
-	require.Error(t, p.CheckQuery(StoredName(command.Anonymous), command.Get{Key: "a"}), "native keys stay closed")
+	require.Error(t, p.CheckQuery(command.StoredName(command.Anonymous), command.Get{Key: "a"}), "native keys stay closed")
 	refuses(t, p, Root, addUser(command.EtcdAnonymous), "reserved")
 	refuses(t, p, Root, addRole("arakoon:admin:a"), "reserved")
 

@@ -2,9 +2,7 @@ package auth
 
 import (
 	"crypto/sha256"
-	"encoding/base64"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
@@ -17,19 +15,8 @@ import (
 // The client chooses the token, and logs in with it at each node. A token like that of Policy.Token would not do,
 // because the nodes may have different hashes of the password, or only etcd's (see Policy.IncompleteHash).
 
-// localTokenPrefix contains a character that neither a user's token nor the token of a login has.
-const localTokenPrefix = "local:"
-
 // maxLocalLogins is the number of local logins that a node remembers for each user. It forgets the oldest first.
 const maxLocalLogins = 64
-
-// LocalToken returns a token for local logins of the user with the given stored name. secret must be random.
-func LocalToken(user, secret string) string {
-	return localTokenPrefix + base64.RawURLEncoding.EncodeToString([]byte(user)) + "." + secret
-}
-
-// IsLocalToken reports whether token has the form that LocalToken returns.
-func IsLocalToken(token string) bool { return strings.HasPrefix(token, localTokenPrefix) }
 
 // LocalLogins holds the local logins of one node. A restart forgets them. It is not safe for concurrent use.
 type LocalLogins struct {
@@ -68,9 +55,7 @@ func (l *LocalLogins) Add(p *Policy, user, token string, now time.Duration) {
 // UserOf returns the user who has logged in with token. It returns "" if there is none, if the login has expired, or if
 // p has another password for that user.
 func (l *LocalLogins) UserOf(p *Policy, token string, now time.Duration) string {
-	encoded, _, _ := strings.Cut(strings.TrimPrefix(token, localTokenPrefix), ".")
-	name, _ := base64.RawURLEncoding.DecodeString(encoded) // no login matches an invalid token
-	user := string(name)
+	user := command.UserOfLocalToken(token)
 	hash := sha256.Sum256([]byte(token))
 	isValid := func(login localLogin) bool {
 		return login.tokenHash == hash && now < login.expiresAt && login.password == p.storedPassword(user)

@@ -47,20 +47,7 @@ func PredefinedRole(name string) (g command.Grant, found bool) {
 	return g, found && RoleName(g) == name
 }
 
-// StoredName returns the name under which a policy holds the user that etcd's API calls name. It returns "" if no such
-// user can exist.
-func StoredName(name string) string {
-	switch name {
-	case command.Anonymous:
-		return command.EtcdAnonymous
-	case command.EtcdAnonymous:
-		return ""
-	default:
-		return name
-	}
-}
-
-// etcdName is the inverse of StoredName. It returns "" for command.Anonymous, which etcd's API does not show.
+// etcdName is the inverse of command.StoredName. It returns "" for command.Anonymous, which etcd's API does not show.
 func etcdName(stored string) string {
 	switch stored {
 	case command.EtcdAnonymous:
@@ -117,7 +104,7 @@ func (p *Policy) EtcdUsers() (users []EtcdUser) {
 
 // RolesOf returns the EtcdUser.Roles of the user that etcd's API calls name, or ErrUserNotFound.
 func (p *Policy) RolesOf(name string) ([]string, error) {
-	if u := p.find(StoredName(name)); u != nil {
+	if u := p.find(command.StoredName(name)); u != nil {
 		return u.roleNames(), nil
 	}
 	return nil, ErrUserNotFound

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"encoding/base64"
 	"fmt"
 	"strings"
 )
@@ -29,6 +30,39 @@ func CheckUserName(name string) error {
 // EtcdAnonymous is the name of the user that etcd's API calls "anonymous". That is an ordinary user in etcd, so its
 // roles must not apply to unauthenticated clients.
 const EtcdAnonymous = "etcd:anonymous"
+
+// StoredName returns the name under which a policy holds the user that etcd's API calls name. It returns "" if no such
+// user can exist.
+func StoredName(name string) string {
+	switch name {
+	case Anonymous:
+		return EtcdAnonymous
+	case EtcdAnonymous:
+		return ""
+	default:
+		return name
+	}
+}
+
+// localTokenPrefix contains a character that neither a user's token nor the token of a login has.
+const localTokenPrefix = "local:"
+
+// LocalToken returns a token for local logins of the user with the given stored name. secret must be random. See
+// auth.LocalLogins.
+func LocalToken(user, secret string) string {
+	return localTokenPrefix + base64.RawURLEncoding.EncodeToString([]byte(user)) + "." + secret
+}
+
+// IsLocalToken reports whether token has the form that LocalToken returns.
+func IsLocalToken(token string) bool { return strings.HasPrefix(token, localTokenPrefix) }
+
+// UserOfLocalToken returns the user that a token from LocalToken names. It does not verify the token, and its result
+// for any other token is arbitrary.
+func UserOfLocalToken(token string) string {
+	encoded, _, _ := strings.Cut(strings.TrimPrefix(token, localTokenPrefix), ".")
+	name, _ := base64.RawURLEncoding.DecodeString(encoded) // no login matches an invalid token
+	return string(name)
+}
 
 // Program is the caller for a program that embeds a node. It has the write role on all keys. It is not a valid user
 // name, so no user, certificate or login can have it.

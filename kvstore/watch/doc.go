@@ -2,7 +2,7 @@
 // changes, their wire encoding, and the client-side logic. It depends only on the standard library.
 // The server side is in package changefeed.
 //
-//	node: changefeed.Watcher --messages of parts--> Receiver --Batch--> the application, or its Copy
+//	node: changefeed.Watcher --messages of parts--> Receiver --Batch--> the application
 //
 // # Reading order
 //
@@ -10,5 +10,4 @@
 //	change.go    sets, deletes and prefix deletions, and their encoding
 //	part.go      the framing of messages
 //	receiver.go  assembling parts into batches, across reconnects
-//	copy.go      a local map that is kept up to date by batches
 package watch

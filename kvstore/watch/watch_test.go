@@ -45,29 +45,6 @@ func TestReceiver_DropsAnUnfinishedBatch(t *testing.T) {
 	require.True(t, r.Resume().Partial)
 }
 
-func TestCopy_ShowsNoContentThatIsIncomplete(t *testing.T) {
-	var c Copy
-	set := func(key string) []Change { return []Change{{Set, key, []byte{}}} }
-	require.True(t, c.Apply(Batch{ResumeToken: at(1), Reset: true, Changes: set("old")}))
-	require.False(t, c.Apply(Batch{ResumeToken: at(2)}))
-	require.False(t, c.Apply(Batch{ResumeToken: ResumeToken{Instance: 3, Partial: true}, Reset: true, Changes: set("a")}))
-	require.Equal(t, map[string][]byte{"old": {}}, c.Entries)
-	require.Equal(t, at(2), c.ResumeToken)
-	require.True(t, c.Apply(Batch{ResumeToken: at(4), Content: true, Changes: set("b")}))
-	require.Equal(t, map[string][]byte{"a": {}, "b": {}}, c.Entries)
-}
-
-func TestCopy_ResumesFromItsTokenAfterAnInterruptedTransfer(t *testing.T) {
-	c := Copy{Entries: map[string][]byte{"a": nil, "b": nil}, ResumeToken: at(2)}
-	firstPage := Batch{ResumeToken: ResumeToken{Instance: 9, Partial: true}, Reset: true, Content: true, Changes: []Change{{Set, "a", nil}}}
-	require.False(t, c.Apply(firstPage))
-
-	// Another node still has the changes after c.ResumeToken, and sends no reset.
-	require.True(t, c.Apply(Batch{ResumeToken: at(3), Changes: []Change{{Set, "c", nil}}}))
-	require.Equal(t, map[string][]byte{"a": nil, "b": nil, "c": nil}, c.Entries)
-	require.Equal(t, at(3), c.ResumeToken)
-}
-
 func FuzzReceive(f *testing.F) {
 	f.Add(AppendPart(nil, Part{Token: at(1), Reset: true, Changes: AppendChange(nil, Set, "key", []byte("value"))}))
 	f.Add(AppendPart(nil, Part{Changes: []byte{byte(Set), 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01, 0x02, 0}}))

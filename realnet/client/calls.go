@@ -8,17 +8,35 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// Types used in the arguments and results of calls.
-type (
-	// Option is an optional value. Use Some to create an Option that holds a value, and None for an
-	// absent value.
-	Option = command.Option
-	// Entry is a key-value pair.
-	Entry = command.Entry
-	// Bound is the lower or upper limit of a key range. Create one with Open, Including or
-	// Excluding.
-	Bound = command.Bound
-)
+// Option is an optional value. Use [Some] to create an Option that holds a value, and [None] for an
+// absent value. It has these fields and methods:
+//
+//	Bytes []byte // the value, if Some is true
+//	Some  bool
+//
+//	Equal(other Option) bool // reports whether both are None, or both hold the same bytes
+//	String() string          // returns the quoted value, or "none"
+type Option = command.Option
+
+// Entry is a key-value pair. It has these fields:
+//
+//	Key   string
+//	Value []byte
+type Entry = command.Entry
+
+// Bound is the lower or upper limit of a key range. Create one with [Open], [Including] or
+// [Excluding]. It has these fields and methods:
+//
+//	Key       string // the limit, if Some is true
+//	Some      bool   // false if the range is unbounded on this side
+//	Inclusive bool   // true if the range includes Key
+//
+//	AdmitsAsLower(key string) bool // reports whether key satisfies the Bound as a lower limit
+//	AdmitsAsUpper(key string) bool // reports the same for an upper limit
+type Bound = command.Bound
+
+// NoLimit is the limit with which a range read returns all keys. A limit of 0 fails with [ErrZeroLimit].
+const NoLimit = -1
 
 // None is the [Option] that holds no value.
 var None = command.None
@@ -74,8 +92,11 @@ func (c *Client) query(ctx context.Context, q command.Query, key string, opts []
 		defer func() { done(reply, err) }()
 	}
 	r := request{op: wire.QueryOp(q), key: key, frame: wire.AppendQuery(nil, k, q)}
+	s := attemptLog{op: r.op, key: key}
+	if hasZeroLimit(q) {
+		return wire.Reply{}, s.fail(ErrZeroLimit, nil)
+	}
 	if err := checkQuery(q, r.frame); err != nil {
-		s := attemptLog{op: r.op, key: key}
 		return wire.Reply{}, s.fail(ErrLimit, err)
 	}
 	if k.Strictness == wire.Consistent {
@@ -151,29 +172,29 @@ func (c *Client) AssertExists(ctx context.Context, key string, opts ...ReadOptio
 	return err
 }
 
-// Range returns up to limit keys between first and last, in ascending order. A negative limit means
-// no limit. Use [Client.ScanKeys] to read a large range in pages.
+// Range returns up to limit keys between first and last, in ascending order. The limit is positive
+// or [NoLimit]. Use [Client.ScanKeys] to read a large range in pages.
 func (c *Client) Range(ctx context.Context, first, last Bound, limit int32, opts ...ReadOption) ([]string, error) {
 	r, err := c.query(ctx, command.Range{First: first, Last: last, Max: limit}, first.Key, opts)
 	return r.Keys, err
 }
 
-// RangeEntries returns up to limit entries between first and last, in ascending key order. A
-// negative limit means no limit. Use [Client.Scan] to read a large range in pages.
+// RangeEntries returns up to limit entries between first and last, in ascending key order. The
+// limit is positive or [NoLimit]. Use [Client.Scan] to read a large range in pages.
 func (c *Client) RangeEntries(ctx context.Context, first, last Bound, limit int32, opts ...ReadOption) ([]Entry, error) {
 	r, err := c.query(ctx, command.RangeEntries{First: first, Last: last, Max: limit}, first.Key, opts)
 	return r.Entries, err
 }
 
-// RevRangeEntries returns up to limit entries from high down to low, in descending key order. A
-// negative limit means no limit. Note that the upper bound is the first argument.
+// RevRangeEntries returns up to limit entries from high down to low, in descending key order. The
+// limit is positive or [NoLimit]. Note that the upper bound is the first argument.
 func (c *Client) RevRangeEntries(ctx context.Context, high, low Bound, limit int32, opts ...ReadOption) ([]Entry, error) {
 	r, err := c.query(ctx, command.RevRangeEntries{High: high, Low: low, Max: limit}, high.Key, opts)
 	return r.Entries, err
 }
 
-// PrefixKeys returns up to limit keys that start with prefix, in ascending order. A negative limit
-// means no limit.
+// PrefixKeys returns up to limit keys that start with prefix, in ascending order. The limit is
+// positive or [NoLimit].
 func (c *Client) PrefixKeys(ctx context.Context, prefix string, limit int32, opts ...ReadOption) ([]string, error) {
 	r, err := c.query(ctx, command.PrefixKeys{Prefix: prefix, Max: limit}, prefix, opts)
 	return r.Keys, err
@@ -211,12 +232,18 @@ func (c *Client) DeletePrefix(ctx context.Context, prefix string) (int, error) {
 	return int(r.Count), err
 }
 
-// TestAndSet is an atomic compare-and-swap. If the current value of key equals expected, it
-// replaces the value with wanted. Pass [None] as expected to require that the key does not exist,
-// or as wanted to delete the key.
-//
-// TestAndSet returns the previous value whether or not the comparison succeeded. A mismatch is not
-// an error: the swap took place if and only if the returned value equals expected.
+// CompareAndSwap atomically replaces the value of key with wanted if it equals expected, and reports
+// whether it did. Pass [None] as expected to require that the key does not exist, or as wanted to
+// delete the key. A mismatch is not an error. After [ErrOutcomeUnknown], the swap may have taken
+// place although swapped is false.
+func (c *Client) CompareAndSwap(ctx context.Context, key string, expected, wanted Option) (swapped bool, err error) {
+	previous, err := c.TestAndSet(ctx, key, expected, wanted)
+	return err == nil && previous.Equal(expected), err
+}
+
+// TestAndSet is like [Client.CompareAndSwap], but returns the previous value, whether or not the
+// comparison succeeded. A mismatch is not an error: the swap took place if and only if the returned
+// value equals expected.
 func (c *Client) TestAndSet(ctx context.Context, key string, expected, wanted Option) (Option, error) {
 	r, err := c.update(ctx, command.TestAndSet{Key: key, Expected: expected, Wanted: wanted}, key)
 	return r.Option, err

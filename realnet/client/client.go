@@ -54,8 +54,8 @@ type Config struct {
 	// Token identifies the Client as a user if it has no certificate (see [Admin.NewToken]). Without
 	// TLS, the token is sent in plaintext.
 	Token string
-	// CurrentToken, if not nil, is called for each new connection and replaces Token. It suits the token of a login on
-	// the etcd port, which expires, and which takes precedence over a certificate. It must be safe for concurrent use.
+	// CurrentToken, if not nil, is called for each new connection and replaces Token. To use a password, set it to
+	// the method Token of a [Login], whose token takes precedence over a certificate. It must be safe for concurrent use.
 	CurrentToken func() string
 	// DialTimeout limits each attempt to connect to an address, and each WHO_MASTER request during
 	// master discovery. If zero, DefaultDialTimeout is used.

@@ -15,7 +15,6 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
-	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
@@ -155,6 +154,42 @@ func TestEveryDataCallReturnsItsResult(t *testing.T) {
 	require.NoError(t, c.Nop(ctx))
 }
 
+func TestCompareAndSwapReportsWhetherItHasSwapped(t *testing.T) {
+	c := newCluster(t, "n0").client()
+	for i, step := range []struct {
+		expected, wanted Option
+		swapped          bool
+	}{
+		{Some(nil), Some([]byte("a")), false}, // an empty value is not an absent one
+		{None, Some([]byte("a")), true},
+		{None, Some([]byte("a")), false},
+		{Some([]byte("a")), None, true},
+	} {
+		swapped, err := c.CompareAndSwap(testContext(t), "key", step.expected, step.wanted)
+		require.NoError(t, err)
+		require.Equal(t, step.swapped, swapped, "step %d", i)
+	}
+
+	require.NoError(t, c.Close())
+	swapped, err := c.CompareAndSwap(testContext(t), "key", None, Some(nil))
+	require.Error(t, err)
+	require.False(t, swapped, "a failed call returns None, which equals the expected value")
+}
+
+func TestALimitOfZeroIsAnError(t *testing.T) {
+	c := newCluster(t, "n0").client()
+	ctx := testContext(t)
+	_, err := c.Range(ctx, Open(), Open(), 0)
+	require.ErrorIs(t, err, ErrZeroLimit)
+	_, err = c.RangeEntries(ctx, Open(), Open(), 0)
+	require.ErrorIs(t, err, ErrZeroLimit)
+	_, err = c.RevRangeEntries(ctx, Open(), Open(), 0, Local())
+	require.ErrorIs(t, err, ErrZeroLimit)
+	_, err = c.PrefixKeys(ctx, "a/", 0)
+	require.ErrorIs(t, err, ErrZeroLimit)
+	require.ErrorContains(t, err, "client.NoLimit")
+}
+
 func TestCommandsForANodeReturnItsResponse(t *testing.T) {
 	c := newCluster(t, "n0", "n1").client()
 	ctx := testContext(t)
@@ -208,9 +243,9 @@ func TestErrorsDescribeTheFailure(t *testing.T) {
 	require.ErrorIs(t, err, ErrUserFunction)
 	refused := &command.Error{Code: command.CodeBadInput, Message: command.CallRefused("f", "a node lacks it")}
 	require.Equal(t, ErrUserFunction, sentinelFor(refused, wire.OpSequence))
-	full := &command.Error{Code: command.CodeBadInput, Message: replica.ErrDiskFull.Error()}
+	full := &command.Error{Code: command.CodeBadInput, Message: "the disk of the master is nearly full: only deletes are accepted until there is room"}
 	require.Equal(t, ErrLimit, sentinelFor(full, wire.OpUserFunction), "the function was never called")
-	full.Message = replica.ErrSizeLimit.Error()
+	full.Message = "the data exceeds its size limit: only updates that add no data are accepted"
 	require.Equal(t, ErrLimit, sentinelFor(full, wire.OpUserFunction))
 	require.Equal(t, ErrLimit, sentinelFor(full, wire.OpLoad), "an update of the etcd key space")
 	require.NoError(t, c.Set(ctx, "k", nil), "a failed user function disturbs nobody")

@@ -86,6 +86,8 @@
 // does not have the required role. If no node responds and a majority of them are unreachable
 // because TLS is misconfigured, calls fail immediately with [ErrTLS] instead of retrying.
 //
+// A user can also be identified by [Config.Token], or by a password with [LogIn].
+//
 // # Administration
 //
 // [Client.Admin] returns an [Admin], whose methods inspect nodes and manage users, roles and features.
@@ -107,8 +109,8 @@
 //	calls.go              one method per read and update
 //	sequence.go, scan.go  atomic sequences and paginated iteration
 //	limits.go             checking the limits of a request before it is sent
-//	watch.go              watches
-//	tls.go                certificates
+//	watch.go, copy.go     watches, and a local map that follows one
+//	tls.go, login.go      certificates and passwords
 //	admin.go              Admin, and its commands for nodes
 //	admin_users.go        the commands for users and roles
 //	admin_features.go     the commands for optional features

@@ -30,6 +30,8 @@ var (
 	// ErrLimit indicates that a request or its response exceeds a limit of the cluster, or that an
 	// update was rejected because the disk is full. Nothing was changed.
 	ErrLimit = errors.New("a limit is exceeded")
+	// ErrZeroLimit indicates that a range read was called with the limit 0. It was not sent.
+	ErrZeroLimit = errors.New("a limit of 0 would return no keys: pass a positive limit or client.NoLimit")
 	// ErrStale indicates that no reachable node was recent enough to serve a local read. Either the
 	// nodes have not applied the log up to the index passed to AtLeast, or their state is not
 	// readable yet, for example just after a restart.
@@ -71,7 +73,7 @@ var (
 type Error struct {
 	Op       string       // name of the protocol command, such as "GET"
 	Key      string       // key, prefix or name that the request refers to, or empty
-	Code     command.Code // error code from the server, or CodeOK if there is none
+	Code     command.Code // return code of the Arakoon protocol, or 0 (CodeOK) if the server sent none
 	Message  string       // error message from the server
 	Endpoint string       // node that returned Code and Message, or whose TLS setup failed
 	Attempts int          // number of attempts made

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log"
+	"os"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/realnet/client"
@@ -12,7 +13,7 @@ import (
 
 // This example connects to a cluster and counts its keys.
 func Example() {
-	address, stop := startNode() // runs a single-node cluster in this process
+	address, stop := startNode() // runs a single-node cluster
 	defer stop()
 
 	c, err := client.New(client.Config{Endpoints: []string{address}})
@@ -111,7 +112,7 @@ func ExampleSequence() {
 }
 
 // This example assigns a job to the first worker that claims it.
-func ExampleClient_TestAndSet() {
+func ExampleClient_CompareAndSwap() {
 	c, cleanup := newExampleClient()
 	defer cleanup()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
@@ -119,19 +120,34 @@ func ExampleClient_TestAndSet() {
 
 	for _, worker := range []string{"ada", "bob"} {
 		// Set the key only if it does not exist yet.
-		previous, err := c.TestAndSet(ctx, "job/1/owner", client.None, client.Some([]byte(worker)))
+		claimed, err := c.CompareAndSwap(ctx, "job/1/owner", client.None, client.Some([]byte(worker)))
 		if err != nil {
 			log.Fatal(err)
 		}
-		if previous.Some {
-			fmt.Printf("%s: already claimed by %s\n", worker, previous.Bytes)
-		} else {
-			fmt.Printf("%s: claimed\n", worker)
-		}
+		fmt.Println(worker, "has claimed the job:", claimed)
 	}
 	// Output:
-	// ada: claimed
-	// bob: already claimed by ada
+	// ada has claimed the job: true
+	// bob has claimed the job: false
+}
+
+// This example logs in on the etcd port, and then uses the client port as that user.
+func ExampleLogIn() {
+	login, err := client.LogIn(context.Background(), client.LoginConfig{
+		User:      "alice",
+		Password:  os.Getenv("PASSWORD"),
+		Endpoints: []string{"10.0.0.1:2379", "10.0.0.2:2379", "10.0.0.3:2379"},
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer login.Close()
+
+	c, err := client.New(client.Config{Endpoints: []string{"10.0.0.1:4000"}, CurrentToken: login.Token})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer c.Close()
 }
 
 func ExampleClient_Scan() {

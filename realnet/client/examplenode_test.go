@@ -2,44 +2,39 @@ package client_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"fmt"
 	"io"
 	"log"
 	"net"
 	"os"
+	"os/exec"
 	"sync/atomic"
 
 	"github.com/openvstorage/arakoon-go/realnet/client"
-	"github.com/openvstorage/arakoon-go/realnet/config"
-	"github.com/openvstorage/arakoon-go/realnet/guard"
-	"github.com/openvstorage/arakoon-go/realnet/internal/servertest"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
-	"github.com/openvstorage/arakoon-go/realnet/peer"
-	"github.com/openvstorage/arakoon-go/realnet/server"
 )
 
-// startNode starts an empty single-node cluster in this process. The cluster is named "ricky" and
-// the node "arakoon_0". startNode returns the address of the client port and a function that stops
-// the node and deletes its files.
+// startNode starts an empty single-node cluster. The cluster is named "ricky" and the node "arakoon_0".
+// startNode returns the address of the client port and a function that stops the node and deletes its
+// files.
+//
+// The node runs in a child process. If a test of this package imported the server, "go mod tidy" would
+// fetch the server's dependencies for every program that uses the client.
 func startNode() (address string, stop func()) {
-	home, err := os.MkdirTemp("", "arakoon-example-")
-	if err != nil {
+	node := exec.Command("go", "run", "../internal/servertest/examplenode")
+	node.Stderr = os.Stderr
+	input, inputErr := node.StdinPipe()
+	output, outputErr := node.StdoutPipe()
+	if err := cmp.Or(inputErr, outputErr, node.Start()); err != nil {
 		log.Fatal(err)
 	}
-	srv, err := servertest.Start(server.Config{
-		ClusterID: "ricky", Name: "arakoon_0",
-		Nodes: peer.Nodes{{Name: "arakoon_0", IPs: []string{"127.0.0.1"}}}, Home: home,
-		Limits:       guard.Limits{HandshakeMS: int(nettest.Timeout.Milliseconds())},
-		NodeSettings: config.NodeSettings{StoreCache: 8 << 20},
-	})
-	if err != nil {
-		log.Fatal(err)
+	if _, err := fmt.Fscanln(output, &address); err != nil {
+		log.Fatal("the node has not started: ", err)
 	}
-	return srv.ClientAddrs()[0].String(), func() {
-		if err := srv.Close(); err != nil {
-			log.Fatal(err)
-		}
-		if err := os.RemoveAll(home); err != nil {
+	return address, func() {
+		if err := cmp.Or(input.Close(), node.Wait()); err != nil {
 			log.Fatal(err)
 		}
 	}

@@ -58,3 +58,20 @@ func checkQuery(q command.Query, frame []byte) error {
 		return nil
 	}
 }
+
+// hasZeroLimit reports whether q is a range read with the limit 0. A node would return no keys, whereas
+// a caller that knows etcd expects all of them.
+func hasZeroLimit(q command.Query) bool {
+	switch q := q.(type) {
+	case command.Range:
+		return q.Max == 0
+	case command.RangeEntries:
+		return q.Max == 0
+	case command.RevRangeEntries:
+		return q.Max == 0
+	case command.PrefixKeys:
+		return q.Max == 0
+	default:
+		return false
+	}
+}

@@ -18,22 +18,35 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// Types used by [Client.Watch]. See package [watch] for their fields and methods.
-type (
-	// ResumeToken identifies a position in the stream of changes. Pass the token of a Batch to
-	// Watch to resume after that batch, on any node of the cluster. A token is valid only for the
-	// prefix for which it was issued. The zero value starts a watch with the current contents of
-	// the prefix.
-	ResumeToken = watch.ResumeToken
-	// Batch is the unit of delivery of a watch. It holds the changes made by one instance (log
-	// entry), a part of the initial contents, or only a new ResumeToken.
-	Batch = watch.Batch
-	// Change describes a key that was set or deleted, or a prefix that was deleted.
-	Change = watch.Change
-	// Copy is a local copy of the entries under a prefix. It is kept up to date by passing every
-	// Batch of a watch to its Apply method.
-	Copy = watch.Copy
-)
+// ResumeToken identifies a position in the stream of changes. Pass the token of a [Batch] to
+// [Client.Watch] to resume after that batch, on any node of the cluster. A token is valid only for the
+// prefix for which it was issued. The zero value starts a watch with the current contents of
+// the prefix. It has these fields and methods:
+//
+//	Cluster  [16]byte // unique ID of the cluster
+//	Instance uint64   // all changes up to and including this log index have been delivered
+//	Partial  bool     // the contents of the prefix have not been delivered completely
+//
+//	String() string                  // the text form, which ParseResumeToken reads
+//	MarshalText() ([]byte, error)    // the same text, for package encoding/json and others
+//	UnmarshalText(text []byte) error
+type ResumeToken = watch.ResumeToken
+
+// Batch is the unit of delivery of a watch. It holds the changes made by one instance (log
+// entry), a part of the initial contents, or only a new ResumeToken. It has these fields:
+//
+//	ResumeToken ResumeToken // position from which a new watch continues after this batch
+//	Reset       bool        // the contents are sent from the start, so discard all earlier state
+//	Content     bool        // Changes lists existing entries in key order, rather than changes
+//	Changes     []Change    // in the order in which they took effect
+type Batch = watch.Batch
+
+// Change describes a key that was set or deleted, or a prefix that was deleted. It has these fields:
+//
+//	Kind  watch.Kind // ChangeSet, ChangeDelete or ChangeDeletePrefix
+//	Key   string     // the key, or the deleted prefix
+//	Value []byte     // the new value for ChangeSet, and otherwise nil
+type Change = watch.Change
 
 // The possible kinds of a [Change].
 const (

@@ -23,15 +23,15 @@ import (
 // auth.TokenUses), the password is set again or the user is removed. A wrong password, an unknown user and a user
 // without a password get the same error after the same work.
 //
-// If the call has a token from auth.LocalToken, it is a local login, which needs no master and returns that token.
+// If the call has a token from command.LocalToken, it is a local login, which needs no master and returns that token.
 func (s *Server) Authenticate(ctx context.Context, r *pb.AuthenticateRequest) (*pb.AuthenticateResponse, error) {
-	name := auth.StoredName(r.Name)
+	name := command.StoredName(r.Name)
 	if len(name) > command.MaxUserNameBytes || len(r.Password) > command.MaxPasswordBytes {
 		s.logFailedLogin(callerOf(ctx), s.node.Policy(), name)
 		return nil, rpctypes.ErrGRPCAuthFailed // such a request must not hold its memory in the queue
 	}
 	c := callerOf(ctx)
-	if c.token != nil && auth.IsLocalToken(*c.token) {
+	if c.token != nil && command.IsLocalToken(*c.token) {
 		return s.logInLocally(ctx, name, r.Password)
 	}
 	policy, err := s.currentPolicy(ctx)
@@ -106,7 +106,7 @@ func (c *caller) hash(ctx context.Context, compute func() bool) (correct bool, e
 // completePassword verifies the first login with a password of which the policy has only etcd's hash. It returns a
 // policy that has the complete hash, unless the password has been set again. See auth.Policy.IncompleteHash.
 func (s *Server) completePassword(ctx context.Context, r *pb.AuthenticateRequest, hash string) (*auth.Policy, error) {
-	name := auth.StoredName(r.Name)
+	name := command.StoredName(r.Name)
 	call := command.AuthCall{Op: command.CompletePassword, User: r.Name, Bcrypt: hash}
 	correct, err := callerOf(ctx).hash(ctx, func() bool {
 		if s.node.Policy().IncompleteHash(name) != hash {

@@ -136,7 +136,7 @@ func (s *Server) RoleList(ctx context.Context, _ *pb.AuthRoleListRequest) (*pb.A
 // UserGet returns the roles of a user, to an admin or to that user.
 func (s *Server) UserGet(ctx context.Context, r *pb.AuthUserGetRequest) (*pb.AuthUserGetResponse, error) {
 	policy, err := s.policyForAdmin(ctx)
-	if err != nil && (policy == nil || auth.StoredName(r.Name) != callerOf(ctx).user) {
+	if err != nil && (policy == nil || command.StoredName(r.Name) != callerOf(ctx).user) {
 		return nil, err
 	}
 	roles, err := policy.RolesOf(r.Name)

@@ -37,7 +37,7 @@ func exportPolicy(policy *auth.Policy) smallBuckets {
 	hasAdmin := false
 	all := policy.Users(policy.Admin())
 	for _, u := range policy.EtcdUsers() {
-		i := slices.IndexFunc(all, func(native command.User) bool { return native.Name == auth.StoredName(u.Name) })
+		i := slices.IndexFunc(all, func(native command.User) bool { return native.Name == command.StoredName(u.Name) })
 		roles := b.addUser(policy, u, all[i])
 		hasAdmin = hasAdmin || slices.Contains(roles, auth.Root)
 	}

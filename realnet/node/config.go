@@ -17,7 +17,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
-	"github.com/openvstorage/arakoon-go/realnet/internal/sys"
+	"github.com/openvstorage/arakoon-go/realnet/internal/reserve"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 	"github.com/openvstorage/arakoon-go/realnet/server"
 )
@@ -149,7 +149,7 @@ func (c *Config) fromFields(releases *[]func()) (server.Config, error) {
 				*port = 0 // only that node knows its choice
 			default:
 				var release func()
-				if *port, release, err = sys.ReservePort(); err != nil {
+				if *port, release, err = reserve.Port(); err != nil {
 					return rc, fmt.Errorf("node: cannot choose a free port: %w", err)
 				}
 				*releases = append(*releases, release)

@@ -17,7 +17,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/cmd/e2e/internal/etcdcluster"
 	"github.com/openvstorage/arakoon-go/cmd/e2e/internal/harness"
-	"github.com/openvstorage/arakoon-go/kvstore/auth"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/server/admin"
 )
 
@@ -197,7 +197,7 @@ func TestAPasswordSufficesForStatusWithoutAMasterAndGivesNoKeys(t *testing.T) {
 	waitForStatus("root:rootpw", "The cluster is unavailable")
 	require.Contains(t, run("root:guess", "status"), "password is wrong")
 
-	token := auth.LocalToken("root", "secret")
+	token := command.LocalToken("root", "secret")
 	request := func(path string, args ...string) string {
 		return httpStatus(append(args, "--cacert", s.ca+".crt", "--cert", s.certificates["nobody"]+".crt", "--http1.1",
 			"--key", s.certificates["nobody"]+".key", "-H", "Authorization: Bearer "+token, m.clients+path)...)

@@ -187,7 +187,7 @@ func (r *arakoonRun) do(ctx context.Context) error {
 		return r.c.Nop(ctx)
 	case "--prefix":
 		keys, err := r.c.PrefixKeys(ctx, args[0], int32(r.invocation.maxResults))
-		return r.print(err, quotedLines(keys))
+		return r.print(allowZeroLimit(err), quotedLines(keys))
 	case "--range-entries", "--rev-range-entries":
 		return r.rangeEntries(ctx)
 	case "--user-function":
@@ -258,7 +258,15 @@ func (r *arakoonRun) rangeEntries(ctx context.Context) error {
 		fmt.Fprintf(&b, "%s %s\n", command.Quote(e.Key), command.Quote(string(e.Value)))
 	}
 	fmt.Fprintf(&b, "%d listed\n", len(entries))
-	return r.print(err, b.String())
+	return r.print(allowZeroLimit(err), b.String())
+}
+
+// allowZeroLimit keeps the meaning that -max_results 0 has in the OCaml Arakoon, which lists nothing.
+func allowZeroLimit(err error) error {
+	if errors.Is(err, client.ErrZeroLimit) {
+		return nil
+	}
+	return err
 }
 
 func (r *arakoonRun) userFunction(ctx context.Context) error {

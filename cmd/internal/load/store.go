@@ -36,5 +36,5 @@ func (a Arakoon) Get(ctx context.Context, key string) ([]byte, error) { return a
 
 // Between reads the entries from first to last inclusive from the master.
 func (a Arakoon) Between(ctx context.Context, first, last string) ([]client.Entry, error) {
-	return a.RangeEntries(ctx, client.Including(first), client.Including(last), -1)
+	return a.RangeEntries(ctx, client.Including(first), client.Including(last), client.NoLimit)
 }

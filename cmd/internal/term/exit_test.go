@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
@@ -34,5 +35,12 @@ func TestExitCodes(t *testing.T) {
 		{Silent(fmt.Errorf("said: %w", client.ErrNoMaster)), 5},
 	} {
 		require.Equal(t, c.code, ExitCode(c.err), "%v", c.err)
+	}
+}
+
+// The client recognizes these errors by their texts, and its own tests must not import the replica.
+func TestClientRecognizesTheErrorsOfAFullNode(t *testing.T) {
+	for _, full := range []error{replica.ErrDiskFull, replica.ErrSizeLimit} {
+		require.True(t, (&client.Error{Err: client.ErrLimit, Message: full.Error()}).NoSpace(), full)
 	}
 }

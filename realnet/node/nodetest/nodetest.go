@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/realnet/client"
-	"github.com/openvstorage/arakoon-go/realnet/internal/sys"
+	"github.com/openvstorage/arakoon-go/realnet/internal/reserve"
 	"github.com/openvstorage/arakoon-go/realnet/node"
 )
 
@@ -63,7 +63,7 @@ func Start(t testing.TB, size int, cfg node.Config) *Cluster {
 }
 
 func (c *Cluster) freePort() int {
-	port, release, err := sys.ReservePort()
+	port, release, err := reserve.Port()
 	if err != nil {
 		c.t.Fatal("nodetest: cannot choose a free port:", err)
 	}

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/core/remedy"
-	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
@@ -54,7 +53,7 @@ var outagePaths = []string{"/", "/statusz", "/serve-alone", "/acknowledge"}
 // authentication fails, identify returns command.Anonymous and an error.
 func (s *Server) identify(r *http.Request) (string, error) {
 	token, sent := tokenOf(r)
-	if auth.IsLocalToken(token) && slices.Contains(outagePaths, r.URL.Path) {
+	if command.IsLocalToken(token) && slices.Contains(outagePaths, r.URL.Path) {
 		if user := s.cfg.Tokens.IdentifyLocal(s.backend.Policy(), token); user != "" {
 			return user, nil
 		}
@@ -118,7 +117,7 @@ func (s *Server) authorizeRead(r *http.Request) (user string, err error) {
 	if err := s.checkSite(r); err != nil {
 		return command.Anonymous, err
 	}
-	if token, _ := tokenOf(r); auth.IsLocalToken(token) {
+	if token, _ := tokenOf(r); command.IsLocalToken(token) {
 		return command.Anonymous, errLocalLogin
 	}
 	user, err = s.identify(r)

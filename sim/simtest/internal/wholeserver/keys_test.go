@@ -156,7 +156,7 @@ func (a *actor) nativeRead(ctx context.Context, c *client.Client) (err error) {
 	}
 	first := pick(a, client.Including, client.Excluding)(pick(a, dataPrefix, a.key()))
 	last := pick(a, client.Including, client.Excluding)(pick(a, dataKey(dataKeys), a.key()))
-	limit := pick[int32](a, -1, -1, 0, 1, 2)
+	limit := pick[int32](a, client.NoLimit, client.NoLimit, 1, 2, 3)
 	switch a.IntN(12) {
 	case 0:
 		_, err = c.Exists(ctx, a.key(), opts...)

@@ -1,4 +1,4 @@
-package watch
+package client
 
 import (
 	"maps"
@@ -32,11 +32,11 @@ func (c *Copy) Apply(b Batch) (changed bool) {
 		c.arriving = map[string][]byte{}
 	}
 	if c.arriving == nil {
-		apply(c.Entries, b.Changes)
+		applyChanges(c.Entries, b.Changes)
 		c.ResumeToken = b.ResumeToken
 		return len(b.Changes) > 0
 	}
-	apply(c.arriving, b.Changes)
+	applyChanges(c.arriving, b.Changes)
 	if !b.ResumeToken.Partial {
 		c.Entries = c.arriving
 		c.ResumeToken = b.ResumeToken
@@ -45,14 +45,14 @@ func (c *Copy) Apply(b Batch) (changed bool) {
 	return !b.ResumeToken.Partial
 }
 
-func apply(entries map[string][]byte, changes []Change) {
+func applyChanges(entries map[string][]byte, changes []Change) {
 	for _, c := range changes {
 		switch c.Kind {
-		case Set:
+		case ChangeSet:
 			entries[c.Key] = c.Value
-		case Delete:
+		case ChangeDelete:
 			delete(entries, c.Key)
-		case DeletePrefix:
+		case ChangeDeletePrefix:
 			maps.DeleteFunc(entries, func(key string, _ []byte) bool { return strings.HasPrefix(key, c.Key) })
 		}
 	}

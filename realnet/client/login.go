@@ -1,0 +1,235 @@
+package client
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/certs"
+)
+
+// LoginConfig holds the settings of a [Login]. User, Password and Endpoints are required.
+type LoginConfig struct {
+	User, Password string
+	// Endpoints lists the host:port addresses of etcd ports, because the native protocol has no
+	// passwords. A node that runs with etcd's flags serves both protocols on the same port.
+	Endpoints []string
+	// TLS, TLSOptional and Dial have the same meaning as in [Config]. Without TLS, the password is
+	// sent in plaintext.
+	TLS         *tls.Config
+	TLSOptional bool
+	Dial        func(ctx context.Context, network, address string) (net.Conn, error)
+	// Timeout limits the first login and each renewal. If zero, DefaultResponseTimeout is used.
+	Timeout time.Duration
+	// AllowLocal is for tools that diagnose an outage. If there is no master, each node then verifies
+	// the password against its own copy of the users. The resulting token permits only the requests
+	// for a diagnosis or a recovery. LogIn then succeeds even if it reaches no node.
+	AllowLocal bool
+}
+
+// Login holds the token of a user who has logged in with a password, and renews it before it expires.
+// Several Clients of one cluster may share a Login. It is safe for concurrent use.
+type Login struct {
+	cfg   LoginConfig
+	ctx   context.Context // cancelled by Close
+	stop  context.CancelFunc
+	token atomic.Value // a string, which is empty while access control is off
+
+	mu      sync.Mutex
+	triedAt time.Time
+}
+
+const (
+	// renewalPeriod is the age at which a token is replaced before a new connection is opened. A node that has not seen
+	// the token in use would refuse it after its lifetime, which is five minutes by default.
+	renewalPeriod = 10 * time.Second
+	// refreshPeriod is the age at which a token is replaced in any case. A watch then has a valid token when it
+	// reconnects, which is often while there is no master to log in with.
+	refreshPeriod = 2 * renewalPeriod
+	// loginGracePeriod is how long a login may delay the attempt at the next address, or a new connection. It is shorter
+	// than the timeout of a survey of the nodes, so that a slow login does not make a healthy node appear to be down.
+	loginGracePeriod = 500 * time.Millisecond
+	// outageGracePeriod is how long a Login with AllowLocal waits for a login with a master. It is also how long it
+	// waits for the other nodes once one has responded to a local login.
+	outageGracePeriod = 2 * time.Second
+)
+
+// LogIn verifies a password with the cluster. Pass the method Token of the result as
+// [Config.CurrentToken], and call [Login.Close] when the Client is no longer needed. ctx limits only
+// this call.
+//
+// LogIn returns [ErrDenied] if the name or the password is wrong, and [ErrUnavailable] if it has tried
+// every endpoint without success. If access control is off, it accepts any password.
+func LogIn(ctx context.Context, cfg LoginConfig) (*Login, error) {
+	if len(cfg.Endpoints) == 0 {
+		return nil, errors.New("arakoon: LoginConfig.Endpoints is empty")
+	}
+	cfg.Timeout = cmp.Or(cfg.Timeout, DefaultResponseTimeout)
+	l := &Login{cfg: cfg, triedAt: time.Now()}
+	if err := l.renew(ctx); err != nil {
+		return nil, err
+	}
+	l.ctx, l.stop = context.WithCancel(context.Background())
+	go l.refresh()
+	return l, nil
+}
+
+// Close stops the renewals. The last token remains valid until it expires.
+func (l *Login) Close() { l.stop() }
+
+func (l *Login) refresh() {
+	for {
+		select {
+		case <-time.After(refreshPeriod):
+			l.Token()
+		case <-l.ctx.Done():
+			return
+		}
+	}
+}
+
+// Token returns the token for a new connection. It waits for up to half a second if the token is due
+// for renewal. If that fails, for example because the password has changed, it returns the previous
+// token, and calls fail with [ErrDenied] once that is no longer valid.
+func (l *Login) Token() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if time.Since(l.triedAt) > renewalPeriod {
+		l.triedAt = time.Now()
+		wait, done := context.WithTimeout(l.ctx, loginGracePeriod)
+		go func() {
+			defer done()
+			_ = l.renew(l.ctx) // the previous token may still be valid, and otherwise the request is denied
+		}()
+		<-wait.Done()
+	}
+	token, _ := l.token.Load().(string)
+	return token
+}
+
+// renew obtains a new token. With AllowLocal it resorts to a local login, unless it already has a better token.
+func (l *Login) renew(ctx context.Context) error {
+	token, _ := l.token.Load().(string)
+	if !l.cfg.AllowLocal || token != "" && !command.IsLocalToken(token) {
+		return l.logInWithMaster(ctx, l.cfg.Timeout)
+	}
+	err := l.logInWithMaster(ctx, min(outageGracePeriod, l.cfg.Timeout))
+	if err == nil || errors.Is(err, ErrDenied) {
+		return err
+	}
+	return l.logInLocally(ctx)
+}
+
+// logInWithMaster tries the addresses until one has accepted or refused the password. It starts the next attempt when
+// one has failed or is slow, because a stalled node would otherwise delay every login.
+func (l *Login) logInWithMaster(ctx context.Context, timeout time.Duration) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	addresses := l.cfg.Endpoints
+	results := make(chan error, len(addresses))
+	for started, failed := 0, 0; failed < len(addresses); {
+		if started < len(addresses) {
+			address := addresses[started]
+			go func() {
+				token, err := l.authenticate(ctx, address, "")
+				if err == nil {
+					l.token.Store(token)
+				}
+				results <- err
+			}()
+			started++
+		}
+		select {
+		case err = <-results:
+			if err == nil || errors.Is(err, ErrDenied) {
+				return err
+			}
+			failed++
+		case <-time.After(loginGracePeriod):
+		}
+	}
+	return &Error{Op: loginOp, Key: l.cfg.User, Err: ErrUnavailable, Cause: err}
+}
+
+// loginOp is Error.Op for a failed login.
+const loginOp = "LOGIN"
+
+// logInLocally presents the password to every node, which verifies it against its own copy of the users (see
+// auth.LocalLogins). Those copies may differ, so a refusal counts only if no node accepts the password. It is no error
+// if no node can be reached, because the caller can report that or may even require it.
+func (l *Login) logInLocally(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, l.cfg.Timeout)
+	defer cancel()
+	token := command.LocalToken(command.StoredName(l.cfg.User), rand.Text())
+	var accepted atomic.Bool
+	failures := make([]error, len(l.cfg.Endpoints))
+	var attempts sync.WaitGroup
+	for i, address := range l.cfg.Endpoints {
+		attempts.Go(func() {
+			var result string
+			result, failures[i] = l.authenticate(ctx, address, token)
+			if result == token {
+				accepted.Store(true)
+			}
+			if failures[i] == nil || isLoginRefusal(failures[i]) {
+				time.AfterFunc(outageGracePeriod, cancel)
+			}
+		})
+	}
+	attempts.Wait()
+	if accepted.Load() {
+		l.token.Store(token)
+	} else if i := slices.IndexFunc(failures, isLoginRefusal); i >= 0 {
+		return failures[i]
+	}
+	return nil
+}
+
+// isLoginRefusal reports whether a login has failed although the node has responded.
+func isLoginRefusal(err error) bool {
+	dial, isNetwork := errors.AsType[*net.OpError](err)
+	abandoned := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)
+	return err != nil && !abandoned && (!isNetwork || dial.Op != "dial")
+}
+
+// authenticate logs in at one address, and returns the token, which is empty while access control is off. The login is
+// local unless localToken is empty.
+func (l *Login) authenticate(ctx context.Context, address, localToken string) (token string, err error) {
+	body, _ := json.Marshal(map[string]string{"name": l.cfg.User, "password": l.cfg.Password}) // strings are always encodable
+	// The dialer performs the TLS handshake, and every node accepts this host name.
+	request, _ := http.NewRequestWithContext(ctx, http.MethodPost, "http://localhost/v3/auth/authenticate", bytes.NewReader(body))
+	if localToken != "" {
+		request.Header.Set("Authorization", localToken)
+	}
+	dialer := certs.Dialer{TLS: l.cfg.TLS, Optional: l.cfg.TLSOptional, Connect: l.cfg.Dial}
+	dial := func(context.Context, string, string) (net.Conn, error) { return dialer.DialUnnamed(ctx, address) }
+	response, err := (&http.Transport{DialContext: dial, DisableKeepAlives: true}).RoundTrip(request)
+	if err != nil {
+		return "", certs.Explain(err)
+	}
+	defer func() { _ = response.Body.Close() }() // only read
+	var result struct{ Token, Message string }
+	switch err := json.NewDecoder(io.LimitReader(response.Body, 1<<16)).Decode(&result); {
+	case err != nil:
+		return "", fmt.Errorf("%s is not an etcd port that admits this client (%s)", address, response.Status)
+	case strings.Contains(result.Message, "authentication failed"):
+		return "", &Error{Op: loginOp, Key: l.cfg.User, Endpoint: address, Err: ErrDenied, Message: "the name or the password is wrong"}
+	case result.Token == "" && !strings.Contains(result.Message, "authentication is not enabled"):
+		return "", fmt.Errorf("%s: %s", address, result.Message)
+	}
+	return result.Token, nil
+}
