@@ -22,7 +22,7 @@ jobs:
       - uses: actions/setup-java@v4
         with:
           distribution: temurin
-          java-version: "17"
+          java-version: "25"
       - run: make tla
       - run: make tla ARGS="--tier nightly"
       - run: make prove ARGS=--sany
@@ -43,7 +43,7 @@ jobs:
       - uses: actions/setup-java@v4
         with:
           distribution: temurin
-          java-version: "17"
+          java-version: "25"
       - uses: mamba-org/setup-micromamba@v2
       - run: sudo apt-get update && sudo apt-get install -y strace jq
       - run: >
@@ -91,7 +91,14 @@ jobs:
           go-version-file: go.mod
       - run: >
           go test -count=1 -timeout 0 -run 'TestServer$' ./sim/simtest/internal/wholeserver
-          -simtest.from=random -simtest.for=30m
+          -simtest.from=random -simtest.for=15m
+      # With this command, a seed that fails replays exactly.
+      - run: >
+          go run ./cmd/tools/exacttest -count=1 -timeout 0 -run 'TestServer$' ./sim/simtest/internal/wholeserver
+          -simtest.from=random -simtest.for=15m
+      - name: Test other libraries under the simulator
+        run: go run github.com/openvstorage/arakoon-go/cmd/tools/exacttest -count=1 -timeout 0
+        working-directory: sim/simtest/etcdsim/libraries
 
   # Verifies that both simulators still find every injected bug.
   mutants:
@@ -114,7 +121,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-go@v5
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
       - run: go install golang.org/x/vuln/cmd/govulncheck@v1.11.0
       - run: govulncheck ./...

@@ -32,7 +32,7 @@
 //   - Do not leak goroutines. Stop them when t.Context() is canceled.
 //
 // A test that violates a rule does not hang. It fails with the source locations of the offending
-// goroutines and a suggested fix.
+// goroutines and a suggested fix. So does a program with a busy loop, a deadlock or a panic in any goroutine.
 //
 // The test function must not call t.Run, t.Parallel or synctest.Wait. Clients, contexts and
 // channels that it creates must not be used outside it, and it must not use any that were created
@@ -40,11 +40,14 @@
 //
 // # Determinism
 //
-// A seed almost always produces the same run, provided that each goroutine has its own client and that
-// the program depends neither on map iteration order nor on randomness other than [Cluster.Seed]. The
-// simulation releases one network or disk event at a time, but the Go scheduler orders the goroutines
-// that one event wakes. The race detector makes that order random. A replay that diverges from the
-// failed run reports the first event or call that differs.
+// The simulation releases one network or disk event at a time, but the Go runtime makes random choices
+// of its own, such as the order of a select statement or of a map. With plain go test, a seed therefore
+// usually produces the same run, but not always. This command takes the same arguments as go test, and
+// makes those choices depend on the seed:
+//
+//	go run github.com/openvstorage/arakoon-go/cmd/tools/exacttest
+//
+// A replay that diverges from the failed run reports the first event or call that differs.
 //
 // # Flags
 //
@@ -60,7 +63,7 @@
 //	-simtest.page          write an HTML timeline of the failed seed, or of the selected seed
 //	-simtest.dir=/tmp/out  with -simtest.page, write the timeline to this directory
 //	-simtest.log           print the log output of the nodes
-//	-simtest.twice         run each seed twice, and count the seeds whose runs are identical
+//	-simtest.twice         run each seed in two processes, and count the seeds whose runs are identical
 //
 // # Implementation
 //
@@ -78,7 +81,8 @@
 //	run.go, flags.go                     running the seeds of a test
 //	cluster.go, faults.go, invariant.go  the methods of Cluster
 //	fails.go                             tests that are expected to fail
-//	minimize.go                          leaving out faults
+//	trial.go, minimize.go                running a seed in a child process, and leaving out faults
+//	crash.go, trail.go                   reporting a panic that ends the process
 //	report.go, trigger.go                failure reports
 //	page.go, replay.go                   timelines, and comparison of runs
 package simtest

@@ -1,7 +1,6 @@
 package simtest
 
 import (
-	"context"
 	"errors"
 	"flag"
 	"fmt"
@@ -38,20 +37,36 @@ const failsVariable = "ARAKOON_SIMTEST_FAILS"
 // With "go test -short", Fails still tries all seeds, but by default does not minimize the failure.
 func Fails(t *testing.T, cfg Config, program func(t *testing.T, c *Cluster)) (report string) {
 	t.Helper()
-	if _, again := failsCalled.LoadOrStore(t, true); again {
-		t.Fatal("simtest: Fails was called twice in the same test. Next: move each call into its own subtest.")
-	}
-	t.Cleanup(func() { failsCalled.Delete(t) })
-	report = failure(t, cfg, program)
+	report = onlyFailure(t, cfg, program)
 	if brokenRule.MatchString(report) {
-		t.Fatal("simtest: the program failed because it violates a rule for virtual time or misuses this package, not because a bug was detected")
+		t.Fatal("simtest: the program failed because it violates a rule for virtual time or misuses this package, not because a bug was detected. " +
+			"Next: if this failure is the bug, use FailsWith.")
 	}
 	return report
 }
 
+// FailsWith is like [Fails], but passes only if the report matches the regular expression want. The failure may be
+// of any kind, so FailsWith can also record a known busy loop, deadlock or leak. It panics if want is invalid.
+func FailsWith(t *testing.T, cfg Config, want string, program func(t *testing.T, c *Cluster)) {
+	t.Helper()
+	if !regexp.MustCompile(want).MatchString(onlyFailure(t, cfg, program)) {
+		t.Fatalf("simtest: the program failed, but its report does not match %q", want)
+	}
+}
+
+// onlyFailure is like failure, but refuses a second call in the same test.
+func onlyFailure(t *testing.T, cfg Config, program func(*testing.T, *Cluster)) string {
+	t.Helper()
+	if _, again := failsCalled.LoadOrStore(t, true); again {
+		t.Fatal("simtest: Fails was called twice in the same test. Next: move each call into its own subtest.")
+	}
+	t.Cleanup(func() { failsCalled.Delete(t) })
+	return failure(t, cfg, program)
+}
+
 var (
 	failsCalled sync.Map // set of running tests that have called Fails
-	brokenRule  = regexp.MustCompile(`simtest: (goroutine leak|virtual time cannot advance|a check)|panic: (simtest|etcdsim):`)
+	brokenRule  = regexp.MustCompile(`simtest: (goroutine leak|virtual time cannot advance|busy loop|possible deadlock: these|a check)|panic: (simtest|etcdsim):`)
 )
 
 // failure runs the program in a child process and returns the report of the seed that failed,
@@ -62,11 +77,11 @@ func failure(t *testing.T, cfg Config, program func(*testing.T, *Cluster)) strin
 		Run(t, cfg, program)
 		t.SkipNow()
 	}
-	var args []string
+	args := forwardedFlags()
 	if minimize := flag.Lookup("simtest.minimize"); testing.Short() && minimize.Value.String() == minimize.DefValue {
 		args = append(args, "-simtest.minimize=0")
 	}
-	report, err := runAgain(t.Context(), t.Name(), failsVariable+"="+t.Name(), args...)
+	report, err := runAgain(t.Context(), t.Name(), failsVariable+"="+t.Name(), args)
 	fmt.Fprint(t.Output(), report)
 	switch {
 	case err == nil:
@@ -75,30 +90,4 @@ func failure(t *testing.T, cfg Config, program func(*testing.T, *Cluster)) strin
 		t.Fatal("simtest: the child process failed without reporting a failed seed:", err)
 	}
 	return report
-}
-
-// runAgain runs the named test in a child process with one more environment variable. It forwards -short
-// and the -simtest flags, which args may override. It returns the child's output with the FAIL lines removed,
-// because they would make the parent test look as if it had failed.
-func runAgain(ctx context.Context, test, variable string, args ...string) (string, error) {
-	self, err := os.Executable()
-	if err != nil {
-		return "", err
-	}
-	cmd := exec.CommandContext(ctx, self, "-test.run="+pattern(test))
-	flag.Visit(func(f *flag.Flag) {
-		if strings.HasPrefix(f.Name, "simtest.") || f.Name == "test.short" {
-			cmd.Args = append(cmd.Args, "-"+f.Name+"="+f.Value.String())
-		}
-	})
-	cmd.Args = append(cmd.Args, args...)
-	cmd.Env = append(os.Environ(), variable)
-	out, err := cmd.CombinedOutput()
-	var report strings.Builder
-	for line := range strings.Lines(string(out)) {
-		if !strings.HasPrefix(strings.TrimSpace(line), "--- FAIL") && line != "FAIL\n" {
-			report.WriteString(strings.TrimPrefix(line, "    "))
-		}
-	}
-	return report.String(), err
 }

@@ -1,6 +1,7 @@
 package simtest
 
 import (
+	"context"
 	"flag"
 	"net"
 	"os"
@@ -45,12 +46,12 @@ func TestMistakesAreExplained(t *testing.T) {
 			set := func() { mu.Lock(); defer mu.Unlock(); _ = k.Nop(t.Context()) }
 			go set()
 			set()
-		}, `blocked on a sync.Mutex.*:\s+sync.Mutex.Lock:\s+\S+failure_test.go:\d+ .*The lock is held by .*failure_test.go:\d+ .*Next: unlock`},
+		}, `wait for a sync.Mutex.*:\s+sync.Mutex.Lock:\s+\S+failure_test.go:\d+ .*the holder is among .*failure_test.go:\d+ .*unlock the mutex first`},
 		"channel": {func(*testing.T, *Cluster) { <-outsideTheBubble }, `created outside the test function:.*failure_test.go:\d+ .*Next: create it inside`},
 		"spin": {func(t *testing.T, _ *Cluster) {
 			for t.Context().Err() == nil {
 			}
-		}, `without blocking:.*failure_test.go:\d+ .*Next: call time.Sleep`},
+		}, `busy loop.*failure_test.go:\d+ .*Next: .*must sleep`},
 		"goroutine": {func(*testing.T, *Cluster) {
 			go func() { select {} }()
 		}, `goroutine leak.*failure_test.go:\d+ .*Next: pass them t.Context`},
@@ -58,7 +59,7 @@ func TestMistakesAreExplained(t *testing.T) {
 			own, _ := client.New(c.ClientConfig())
 			require.NoError(t, own.Nop(t.Context()))
 		}, `Next: close every client`},
-		"endless": {func(*testing.T, *Cluster) { <-make(chan int) }, `timed out after 2m0s of virtual time\..*failure_test.go:\d+ .*Config.Timeout`},
+		"endless": {func(*testing.T, *Cluster) { <-make(chan int) }, `possible deadlock: the test timed out after 2m0s of virtual time.*failure_test.go:\d+ .*Config.Timeout`},
 		"panic":   {func(_ *testing.T, c *Cluster) { c.Kill(time.Second, "n7") }, `panic: simtest: unknown node "n7" \(the nodes are n0, n1, n2\)\s+\S+failure_test.go:\d+`},
 		"fatal-in-check": {func(t *testing.T, c *Cluster) {
 			c.Always(func(State) error { t.Fatal("my words"); return nil })
@@ -84,6 +85,77 @@ func TestMistakesAreExplained(t *testing.T) {
 				assert.Regexp(t, "(?s)"+m.want+".*To replay this seed", failure(t, cfg, m.program))
 			})
 		})
+	}
+}
+
+// In each program, a lost response causes the failure of interest. Without that fault, the program fails later in
+// another way, which the minimizer must not accept.
+func TestAFailureIsMinimizedToTheSameFailure(t *testing.T) {
+	var tests sync.WaitGroup
+	defer tests.Wait()
+	for name, bug := range map[string]struct {
+		onError func(t *testing.T, k *client.Client)
+		want    string // a regular expression
+	}{
+		"message": {func(t *testing.T, _ *client.Client) { t.Error("first") }, `failure_test.go:\d+: first`},
+		"panic": {func(*testing.T, *client.Client) { go indexOutOfRange(nil) },
+			`panic: runtime error: index out of range.*\n\s+\S+failure_test.go:\d+  simtest.indexOutOfRange\n(?s:.*)Set\("key", ""\)\n\s+= error`},
+		"deadlock": {func(*testing.T, *client.Client) { joinWhileLocked() },
+			`possible deadlock.*\n +sync.Mutex.Lock:\n.*joinWhileLocked.func1\n(?s:.*)most likely first\):\n +sync.WaitGroup.Wait:\n.*simtest.joinWhileLocked\n`},
+		"busy-loop": {func(_ *testing.T, k *client.Client) { retryCanceledCall(k) },
+			`busy loop.*\n.*\n.*simtest.retryCanceledCall\n(?s:.*)\(after \d\d+ identical calls since`},
+	} {
+		tests.Go(func() {
+			t.Run(name, func(t *testing.T) {
+				if os.Getenv(failsVariable) != "" {
+					host.BusyLimit = 200 * time.Millisecond
+					require.NoError(t, flag.Set("simtest.minimize", "1m"))
+				}
+				report := failure(t, Config{Without: AllFaults &^ Connections}, func(t *testing.T, c *Cluster) {
+					k := c.Client()
+					for n := range 80 {
+						time.Sleep(300 * time.Millisecond)
+						if err := k.Set(t.Context(), "key", nil); err != nil && n >= 30 {
+							bug.onError(t, k)
+							time.Sleep(time.Second)
+							break
+						}
+					}
+					if !isTrial() && !t.Failed() {
+						return // lets the test go on to a seed with the fault
+					}
+					t.Error("second")
+				})
+				_, minimized, _ := strings.Cut(report, "The seed still fails with 1 of its")
+				assert.Regexp(t, bug.want, minimized)
+				assert.Regexp(t, `-simtest.seed=\d+ -simtest.faults=[\w.]+\n`, minimized)
+				assert.Less(t, strings.Count(minimized, "\n"), 100)
+			})
+		})
+	}
+}
+
+func indexOutOfRange(empty []int) { empty[0]++ }
+
+func joinWhileLocked() {
+	var mu sync.Mutex
+	var worker sync.WaitGroup
+	mu.Lock()
+	defer mu.Unlock()
+	worker.Go(func() {
+		mu.Lock()
+		defer mu.Unlock()
+	})
+	worker.Wait()
+}
+
+func retryCanceledCall(k *client.Client) {
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()
+	for {
+		if _, err := k.Exists(ctx, "key"); err == nil {
+			return
+		}
 	}
 }
 
@@ -125,5 +197,5 @@ func TestAFailureIsReplayed(t *testing.T) {
 	assert.Contains(t, string(page), `"outcome":"unknown"`)
 
 	t.Setenv("VALUE", "other")
-	assert.Regexp(t, `diverged from .*\n.*earlier run: .*Set\("key", ""\).*\n.*this run: .*Set\("key", "other"\)`, failure(t, noRandomFaults, program))
+	assert.Regexp(t, `diverged from .*\n.*earlier run: .*Set\("key", ""\).*\n.*later run: .*Set\("key", "other"\)`, failure(t, noRandomFaults, program))
 }

@@ -24,7 +24,7 @@ var (
 	pageFlag     = flag.Bool("simtest.page", false, "write an HTML timeline of the failed seed, or of the seed selected by -simtest.seed")
 	dirFlag      = flag.String("simtest.dir", "", "with -simtest.page, write the timeline to this `directory`")
 	logFlag      = flag.Bool("simtest.log", false, "print the log output of the nodes")
-	twiceFlag    = flag.Bool("simtest.twice", false, "run each seed twice, and count the seeds whose two runs are identical")
+	twiceFlag    = flag.Bool("simtest.twice", false, "run each seed again in a second process, and count the seeds whose two runs are identical")
 )
 
 // maxRandomSeed keeps a random first seed short enough to read.

@@ -20,7 +20,7 @@ const pageHeading = "Timeline of this run: "
 
 // writePage writes an HTML timeline of the run to the directory in -simtest.dir.
 func (s *suite) writePage(t *testing.T, r *run) {
-	data := page.Data{Title: fmt.Sprintf("%s, seed %d", s.name, r.seed), Replay: s.replayCommand(r.replayArguments()), Lease: int64(s.cfg.Lease),
+	data := page.Data{Title: fmt.Sprintf("%s, seed %d", s.name, r.seed), Replay: s.testCommand() + " " + r.replayArguments(), Lease: int64(s.cfg.Lease),
 		Also: []page.Failure{}, Decisions: []page.Decision{}, Timeline: r.cluster.Timeline(), Program: true}
 	data.Timeline.Calls = r.pageCalls()
 	for _, e := range r.faults() {
@@ -41,11 +41,13 @@ func (s *suite) writePage(t *testing.T, r *run) {
 }
 
 // writePageInChild is like writePage for a minimized run, which must be repeated to record it.
-func (s *suite) writePageInChild(t *testing.T, seed uint64, faults []string) {
-	output, err := runAgain(context.Background(), s.name, trialVariable+"="+s.id(), fmt.Sprint("-simtest.seed=", seed), faultsArgument(faults))
+func (s *suite) writePageInChild(t *testing.T, r *run, faults []string) {
+	tr := s.newTrial(r.seed)
+	tr.ExpectsStall = r.Stalled
+	output := tr.run(context.Background(), faultsArgument(faults))
 	_, file, written := strings.Cut(output, pageHeading)
 	if !written {
-		t.Error("simtest: the minimized run wrote no timeline:", err)
+		t.Error("simtest: the minimized run wrote no timeline:", output)
 		return
 	}
 	file, _, _ = strings.Cut(file, "\n")
@@ -62,10 +64,17 @@ func (r *run) pageCalls() []timeline.Call {
 	for _, c := range r.involvedCalls() {
 		involved[c] = true
 	}
-	for _, c := range r.Calls {
+	shown := r.Calls
+	if r.Stalled {
+		shown = history.Fold(shown) // a busy loop makes more calls than a browser can show
+	}
+	for _, c := range shown {
 		call := timeline.Call{Client: c.Client, Begin: c.Begin, End: cmp.Or(c.End, -1), Nodes: []int{}, Text: c.String(), Outcome: outcomeNames[c.Outcome],
 			Number: c.Number, Source: host.Source(c.Stack), Result: result(c, c.IsSlow()), Involved: involved[c],
 			Watch: c.Watch != nil, LeaseEnd: c.LeaseEnd}
+		if r.Stalled && c.Repeats > 0 {
+			call.Result += " (" + repetitions(c) + ")"
+		}
 		if node := slices.Index(r.cluster.Nodes(), c.Node); node >= 0 {
 			call.Nodes = []int{node}
 		}

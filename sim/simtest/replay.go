@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
+	"github.com/openvstorage/arakoon-go/sim/simtest/internal/host"
 )
 
 // transcript returns one line for each event, each change that a watch delivers, and the start and the end of
@@ -36,6 +37,7 @@ func (r *run) transcript() (lines []string) {
 		}
 	}
 	slices.Sort(lines)
+	lines = slices.Compact(lines) // the number of calls in a busy loop depends on the speed of the machine
 	return append(lines, fmt.Sprintf("end of the run (hash of the network and disk events: %016x)", r.Hash))
 }
 
@@ -44,18 +46,36 @@ func (r *run) transcript() (lines []string) {
 func difference(first, second []string) string {
 	for i := range min(len(first), len(second)) {
 		if first[i] != second[i] {
-			return fmt.Sprintf("The runs are equal for %d events and calls, and then differ:\n  earlier run: %s\n  this run:    %s\n"+
-				"Either the program has changed, its goroutines share a client, it depends on map iteration order or other randomness, "+
-				"or the Go scheduler has ordered two goroutines differently. If the test did not fail, repeat it with -count=10.\n", i, strings.TrimSpace(first[i]), strings.TrimSpace(second[i]))
+			return fmt.Sprintf("The runs are equal for %d events and calls, and then differ:\n  earlier run: %s\n  later run:   %s\n%s\n",
+				i, strings.TrimSpace(first[i]), strings.TrimSpace(second[i]), causesOfDivergence())
 		}
 	}
 	return ""
 }
 
-// compareTwo compares two runs of the same seed. It counts the seed if they are identical, and
+func causesOfDivergence() string {
+	if host.IsExact() {
+		return "Either the program has changed, the earlier run used plain go test, or the program depends on crypto/rand, on memory addresses or on state from an earlier seed."
+	}
+	return "Either the program has changed, or the Go runtime has made another random choice. Next: to make each seed repeat, replace \"" + plainCommand + "\" with:\n  " + exactCommand
+}
+
+// compareWithSecondRun runs the seed again in another process. It counts the seed if both runs are identical, and
 // prints the first difference otherwise.
-func (s *suite) compareTwo(t *testing.T, first, second *run) {
-	if d := difference(first.transcript(), second.transcript()); d != "" {
+func (s *suite) compareWithSecondRun(t *testing.T, first *run) {
+	file, err := temporaryFile()
+	if err != nil {
+		t.Fatal("simtest:", err)
+	}
+	defer os.Remove(file)
+	tr := s.newTrial(first.seed)
+	tr.TranscriptFile = file
+	output := tr.run(t.Context(), "-simtest.page=false")
+	second, _ := os.ReadFile(file)
+	if len(second) == 0 {
+		t.Fatalf("simtest: the second run of seed %d did not finish:\n%s", first.seed, output)
+	}
+	if d := difference(first.transcript(), strings.Split(string(second), "\n")); d != "" {
 		fmt.Fprintf(t.Output(), "The second run of seed %d diverged from the first. %s", first.seed, d)
 		return
 	}

@@ -26,25 +26,29 @@ const (
 const replayHeading = "To replay this seed (append -simtest.page for an HTML timeline):"
 
 // isReplay reports whether a user has asked for one seed.
-func isReplay() bool { return *seedFlag != 0 && !isTrial() }
+func isReplay() bool { return *seedFlag != 0 && (!isTrial() || currentTrial().IsReplay) }
 
 // reportFailure prints the report for a failed run, or for a minimized run that fails in the same way.
 func (s *suite) reportFailure(t *testing.T, r *run) {
 	out := t.Output()
+	if isTrial() {
+		fmt.Fprintln(out, signatureMarker+signatureOf(r.Failure))
+	}
 	var minimized string
 	var faults []string
-	if *seedFlag == 0 && *minimizeFlag > 0 && !r.Abandoned && len(r.Faults) > 0 {
+	if *seedFlag == 0 && *minimizeFlag > 0 && len(r.Faults) > 0 {
 		minimized, faults = s.minimize(r)
 		if minimized == "" {
-			fmt.Fprintf(out, "\nThe failure was not minimized, because seed %d did not fail again within %v. See \"Reproducible runs\" in the guide.\n", r.seed, *minimizeFlag)
+			fmt.Fprintf(out, "\nThe failure was not minimized, because seed %d did not fail in the same way again within %v.\n", r.seed, *minimizeFlag)
 		}
 	}
-	args := r.replayArguments()
+	selection := []string{r.replayArguments()}
 	if minimized != "" && len(faults) < len(r.Faults) {
-		fmt.Fprintf(out, "\nThe seed still fails with %d of its %d random faults. The rest of this report describes that smaller run.\n\n%s", len(faults), len(r.Faults), minimized)
-		args += " " + faultsArgument(faults)
+		printMinimized(out, faults, r.Faults)
+		fmt.Fprint(out, minimized)
+		selection = append(selection, faultsArgument(faults))
 		if *pageFlag {
-			s.writePageInChild(t, r.seed, faults)
+			s.writePageInChild(t, r, faults)
 		}
 	} else {
 		r.describe(out)
@@ -52,8 +56,23 @@ func (s *suite) reportFailure(t *testing.T, r *run) {
 			s.writePage(t, r)
 		}
 	}
-	fmt.Fprintf(out, "%s\n  %s\n", replayHeading, s.replayCommand(args))
+	printReplay(out, s.testCommand(), selection...)
 	s.keepFailure(r)
+}
+
+func printMinimized(out io.Writer, needed, all []string) {
+	if len(needed) < len(all) {
+		fmt.Fprintf(out, "\nThe seed still fails with %d of its %d random faults. The rest of this report describes that smaller run.\n\n", len(needed), len(all))
+	}
+}
+
+// printReplay prints the command that runs a test with the flags that select one of its runs.
+func printReplay(out io.Writer, command string, selection ...string) {
+	fmt.Fprintf(out, "%s\n  %s %s\n", replayHeading, command, strings.Join(selection, " "))
+	if !host.IsExact() {
+		fmt.Fprintf(out, "With plain go test, a seed may not replay, because the Go runtime makes random choices. To find one that does:\n  %s\n",
+			strings.Replace(command, plainCommand, exactCommand, 1))
+	}
 }
 
 // replayArguments returns the flags that select this run.
@@ -89,7 +108,7 @@ func headline(cause string) string {
 	if len(text) > most {
 		return strings.ToValidUTF8(text[:most], "") + "..."
 	}
-	return cmp.Or(text, unknownCause)
+	return cmp.Or(strings.TrimSuffix(text, ":"), unknownCause)
 }
 
 // describe prints the failure, the updates that led to it, and the events and the calls that preceded it.
@@ -104,7 +123,7 @@ func (r *run) describe(out io.Writer) {
 	for _, e := range shown {
 		fmt.Fprintf(out, "  %11s  %s\n", history.FormatTime(e.At), e.Text)
 	}
-	calls := r.involvedCalls()
+	calls := history.Fold(r.involvedCalls())
 	if len(calls) == 0 {
 		return
 	}
@@ -142,6 +161,13 @@ func printCall(out io.Writer, c *history.Call, failedAt int64) {
 		fmt.Fprintf(out, "%s  (continues after the failure)\n", indent)
 	}
 	printResult(out, c, c.IsSlow())
+	if c.Repeats > 0 {
+		fmt.Fprintf(out, "%s  (%s)\n", indent, repetitions(c))
+	}
+}
+
+func repetitions(c *history.Call) string {
+	return fmt.Sprintf("after %d identical calls since %s", c.Repeats, history.FormatTime(c.RepeatedSince))
 }
 
 func printRequest(out io.Writer, c *history.Call) {
@@ -253,9 +279,18 @@ func selectCalls(calls []*history.Call) map[*history.Call]bool {
 	return selected
 }
 
-// replayCommand returns the go test command that runs this test with the given arguments, and with the
-// same -race and -tags flags as the current binary.
-func (s *suite) replayCommand(args string) string {
+// These commands run tests.
+const (
+	plainCommand = "go test"
+	exactCommand = "go run github.com/openvstorage/arakoon-go/cmd/tools/exacttest"
+)
+
+// testCommand returns the command that runs this test, and builds it like the current binary.
+func (s *suite) testCommand() string {
+	command := plainCommand
+	if host.IsExact() {
+		command = exactCommand
+	}
 	flags := ""
 	pkg := "."
 	if info, ok := debug.ReadBuildInfo(); ok {
@@ -271,7 +306,7 @@ func (s *suite) replayCommand(args string) string {
 	if testing.Short() {
 		flags += " -short"
 	}
-	return fmt.Sprintf("go test%s -v -run '%s' %s %s", flags, strings.ReplaceAll(pattern(s.name), "'", `'\''`), pkg, args)
+	return fmt.Sprintf("%s%s -v -run '%s' %s", command, flags, strings.ReplaceAll(pattern(s.name), "'", `'\''`), pkg)
 }
 
 // pattern returns a -run pattern that matches exactly the named test.

@@ -76,7 +76,8 @@ func (c *Config) prepare() error {
 // flag is invalid, and skips the test if the program skips every seed. The last line of output, shown by
 // go test -v, contains statistics for all seeds.
 //
-// To minimize a failure, Run executes the calling test again from its beginning in child processes.
+// To minimize a failure, Run executes the calling test again from its beginning in child processes. To report a
+// panic in any goroutine, it starts one more child process, and directs [runtime/debug.SetCrashOutput] to it.
 // While a seed runs, GOMAXPROCS is 1 for the whole process.
 func Run(t *testing.T, cfg Config, program func(t *testing.T, c *Cluster)) {
 	t.Helper()
@@ -120,12 +121,12 @@ type suite struct {
 	cfg     Config
 	program func(*testing.T, *Cluster)
 
-	began                      time.Time     // wall-clock time
-	beganCPU                   time.Duration // CPU time of the process
-	lastSeed                   uint64
-	seeds, skipped, runs, same int
-	virtual                    time.Duration
-	elections, faults, calls   int
+	began                    time.Time     // wall-clock time
+	beganCPU                 time.Duration // CPU time of the process
+	lastSeed                 uint64
+	seeds, skipped, same     int
+	virtual                  time.Duration
+	elections, faults, calls int
 }
 
 func newSuite(t *testing.T, cfg Config, program func(*testing.T, *Cluster)) *suite {
@@ -146,9 +147,17 @@ func (s *suite) runOnce(t *testing.T, seed uint64) *run {
 	if *logFlag {
 		opts.Log = slog.New(slog.NewTextHandler(t.Output(), nil))
 	}
+	finishTrial := func(*run) {}
+	if isTrial() {
+		finishTrial = currentTrial().prepare(t, &opts)
+	} else if announce, err := s.announce(seed); err != nil {
+		t.Log("simtest: a panic in a goroutine will get no report, because the process that writes it cannot be started:", err)
+	} else {
+		opts.Started = announce
+	}
 	r := &run{seed: seed}
 	r.cluster, r.Record = host.Run(t, opts, func(t *testing.T, c *host.Cluster) { s.program(t, (*Cluster)(c)) })
-	s.runs++
+	finishTrial(r)
 	s.virtual += time.Duration(r.Duration)
 	s.elections += r.Elections
 	s.faults += len(r.faults())
@@ -160,9 +169,6 @@ func (s *suite) runOnce(t *testing.T, seed uint64) *run {
 func (s *suite) runSeed(t *testing.T, seed uint64) {
 	s.seeds++
 	s.lastSeed = seed
-	if isTrial() {
-		fmt.Fprintln(t.Output(), trialMarker)
-	}
 	r := s.runOnce(t, seed)
 	if r.Skipped && !t.Failed() {
 		s.skipped++
@@ -174,9 +180,9 @@ func (s *suite) runSeed(t *testing.T, seed uint64) {
 		}
 	}
 	if t.Failed() || *pageFlag {
-		history.Explain(r.Calls, r.Log, r.Renewals, r.failedAt())
+		history.Explain(r.Calls, r.Log, r.KeepAlives, r.failedAt())
 	}
-	if isReplay() {
+	if isReplay() && !isTrial() {
 		s.compareWithFailure(t, r)
 		r.warnOfMissingFaults(t)
 	}
@@ -185,7 +191,7 @@ func (s *suite) runSeed(t *testing.T, seed uint64) {
 		return
 	}
 	if *twiceFlag {
-		s.compareTwo(t, r, s.runOnce(t, seed))
+		s.compareWithSecondRun(t, r)
 	}
 	if *pageFlag && *seedFlag != 0 {
 		s.writePage(t, r)
@@ -205,7 +211,7 @@ func (r *run) failWith(t *testing.T, v *history.Violation) {
 }
 
 func (s *suite) summary() string {
-	runs := float64(max(s.runs, 1))
+	runs := float64(max(s.seeds, 1))
 	cpu := max(host.ProcessorTime()-s.beganCPU, time.Millisecond).Seconds()
 	var line strings.Builder
 	fmt.Fprintf(&line, "simtest seeds=%d last_seed=%d seconds=%.1f", s.seeds, s.lastSeed, time.Since(s.began).Seconds())

@@ -79,10 +79,15 @@ const (
 	// etcdTests is the directory of the etcd compatibility tests. It is a separate module that
 	// imports and cites other projects, so only the check for forbidden words applies to it.
 	etcdTests = e2eTests + "/etcd"
+	// libraryTests is the directory of the tests of other libraries under the simulator. It is a separate module
+	// to which the same applies.
+	libraryTests = etcdSim + "/libraries"
 	// releaseTools is the directory of a separate module that pins the versions of the release
 	// tools.
 	releaseTools = "docs/deploy/tools"
 )
+
+func testsOtherProjects(dir string) bool { return below(dir, etcdTests) || below(dir, libraryTests) }
 
 // loadTree reads all text files below root and parses the Go files.
 func loadTree(root string) ([]*source, error) {
@@ -165,7 +170,7 @@ func checkTree(root string) ([]finding, error) {
 		return nil, err
 	}
 	for _, s := range tree {
-		if !below(s.Dir(), etcdTests) {
+		if !testsOtherProjects(s.Dir()) {
 			all = append(all, c.checkCitations(s)...)
 		}
 	}
@@ -198,7 +203,7 @@ func checkTop(entries []fs.DirEntry, ignored []string) (all []finding) {
 // checkSource runs the rules that apply to a single file.
 func checkSource(s *source) []finding {
 	all := checkWords(s)
-	if s.AST == nil || below(s.Dir(), etcdTests) {
+	if s.AST == nil || testsOtherProjects(s.Dir()) {
 		return all
 	}
 	all = append(all, checkReservedWords(s)...)

@@ -3,6 +3,7 @@ package etcdsim
 import (
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"google.golang.org/grpc/balancer"
 	"google.golang.org/grpc/connectivity"
@@ -107,7 +108,7 @@ func (b *roundRobin) publish() {
 	failures := 0
 	for _, e := range b.endpoints {
 		if e.ready {
-			p.ready = append(p.ready, e.conn)
+			p.ready = append(p.ready, e)
 		} else if e.failure != nil {
 			failures++
 		}
@@ -131,7 +132,7 @@ func (*roundRobin) ExitIdle()                                                  {
 func (*roundRobin) Close()                                                     {}
 
 type picker struct {
-	ready []balancer.SubConn
+	ready []*endpoint
 	picks *pickCounts
 	err   error // returned if ready is empty
 }
@@ -144,5 +145,15 @@ func (p *picker) Pick(call balancer.PickInfo) (balancer.PickResult, error) {
 	// The offset keeps a read and the update that follows it from always going to the same node.
 	offset := int(choice.StreamKey(0, call.FullMethodName) >> 33)
 	turn := p.picks.next(call.FullMethodName)
-	return balancer.PickResult{SubConn: p.ready[(offset+turn)%len(p.ready)]}, nil
+	e := p.ready[(offset+turn)%len(p.ready)]
+	if picked, wanted := call.Ctx.Value(pickedAddressKey{}).(*pickedAddress); wanted {
+		picked.Store(&e.address)
+	}
+	return balancer.PickResult{SubConn: e.conn}, nil
 }
+
+// A pickedAddress in the context of a stream receives the address of the stream's node. Asking the stream for its
+// peer would not do, because that turns off gRPC's retries.
+type pickedAddress = atomic.Pointer[string]
+
+type pickedAddressKey struct{}

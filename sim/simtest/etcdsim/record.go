@@ -51,7 +51,8 @@ func complete(call *history.Call, response any, err error) {
 func streamRecorder(machine *host.Client, sources *watchSources) grpc.StreamClientInterceptor {
 	return func(ctx context.Context, desc *grpc.StreamDesc, cc *grpc.ClientConn, method string, open grpc.Streamer,
 		opts ...grpc.CallOption) (grpc.ClientStream, error) {
-		stream, err := open(ctx, desc, cc, method, opts...)
+		picked := new(pickedAddress)
+		stream, err := open(context.WithValue(ctx, pickedAddressKey{}, picked), desc, cc, method, opts...)
 		if err != nil {
 			return nil, err
 		}
@@ -61,7 +62,7 @@ func streamRecorder(machine *host.Client, sources *watchSources) grpc.StreamClie
 		case pb.Watch_Watch_FullMethodName:
 			return &watchStream{ClientStream: stream, machine: machine, sources: sources, created: map[int64]*history.Call{}}, nil
 		case pb.Lease_LeaseKeepAlive_FullMethodName:
-			return &keepAliveStream{ClientStream: stream, machine: machine}, nil
+			return &keepAliveStream{ClientStream: stream, machine: machine, picked: picked}, nil
 		default:
 			return stream, nil
 		}

@@ -121,10 +121,17 @@ func (s *watchStream) recordResponse(r *pb.WatchResponse) {
 	}
 }
 
-// keepAliveStream records the renewals of leases.
+// keepAliveStream records the keep-alives of leases, and their responses.
 type keepAliveStream struct {
 	grpc.ClientStream
 	machine *host.Client
+	picked  *pickedAddress
+}
+
+// SendMsg implements grpc.ClientStream.
+func (s *keepAliveStream) SendMsg(request any) error {
+	s.machine.KeepAlive(history.KeepAlive{Node: s.node(), Lease: request.(*pb.LeaseKeepAliveRequest).ID})
+	return s.ClientStream.SendMsg(request)
 }
 
 // RecvMsg implements grpc.ClientStream.
@@ -132,7 +139,16 @@ func (s *keepAliveStream) RecvMsg(response any) error {
 	err := s.ClientStream.RecvMsg(response)
 	if err == nil {
 		r := response.(*pb.LeaseKeepAliveResponse)
-		s.machine.Renewed(r.ID, r.TTL)
+		s.machine.KeepAlive(history.KeepAlive{Node: s.node(), Lease: r.ID, Response: true, TTL: r.TTL})
 	}
 	return err
+}
+
+// node returns the name of the node that has the stream. The name is unknown if the program has replaced the balancer.
+func (s *keepAliveStream) node() string {
+	address := s.picked.Load()
+	if address == nil {
+		return "an unknown node"
+	}
+	return s.machine.NodeAt(*address)
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -68,7 +70,7 @@ func explain(t *testing.T, program func(script)) string {
 		program(script{t: t, c: c, own: Client(c), other: Client(c)})
 	})
 	require.Nil(t, history.Analyze(r.Calls, r.Log))
-	history.Explain(r.Calls, r.Log, r.Renewals, r.Duration)
+	history.Explain(r.Calls, r.Log, r.KeepAlives, r.Duration)
 	var text strings.Builder
 	for _, c := range r.Calls {
 		for _, n := range c.Notes {
@@ -170,12 +172,34 @@ func TestTheLifeOfALeaseIsExplained(t *testing.T) {
 revision 2: "a" attached
 revision 3: "b" attached
 revision 4: "b" deleted or detached
-renewed by client 1 \(3 times since \S+ s\)
+renewed by client 1 \(3 times since \S+ s, last through n\d\)
 expired, which deleted "a" at revision 5
 client 1 learned from a keep-alive that the lease had ended
 lease \w+ granted for 6 s
 revoked without keys
 $`, text)
+}
+
+// The node that has the keep-alive stream links the fault in a report to the lost lease.
+func TestAnExpiredLeaseNamesTheNodeOfItsStream(t *testing.T) {
+	cfg := simtest.Config{Seeds: 1, Without: simtest.AllFaults, Configure: EnablePort}
+	report := simtest.Fails(t, cfg, func(t *testing.T, c *simtest.Cluster) {
+		master := c.Master()
+		follower := slices.IndexFunc(c.Nodes(), func(name string) bool { return name != master })
+		address := (*host.Cluster)(c).Peers()[follower].Addresses(etcdPort)
+		cli := Client(c, func(cfg *clientv3.Config) { cfg.Endpoints = address })
+		lease, err := cli.Grant(t.Context(), 5)
+		require.NoError(t, err)
+		_, err = cli.KeepAlive(t.Context(), lease.ID)
+		require.NoError(t, err)
+		time.Sleep(5 * time.Second)
+		c.Pause(time.Minute, c.Nodes()[follower])
+		time.Sleep(20 * time.Second)
+		t.Error("paused", c.Nodes()[follower])
+	})
+	paused := regexp.MustCompile(`paused (n\d)`).FindStringSubmatch(report)
+	require.NotNil(t, paused)
+	assert.Regexp(t, `client 1 sent a keep-alive on its stream to `+paused[1]+`, and had no response when the lease expired\n.*expired`, report)
 }
 
 func TestCompactionsCanBeTurnedOff(t *testing.T) {

@@ -42,6 +42,10 @@ type Call struct {
 	Notes []Note
 	// LeaseEnd is set by Explain for a grant. It is the time at which the lease ended, or -1 if it did not.
 	LeaseEnd int64
+	// Repeats is set by Fold. It is the number of earlier identical calls that this call stands for in a report.
+	// RepeatedSince is the time at which their loop began.
+	Repeats       int
+	RepeatedSince int64
 
 	// The remaining fields are set by Analyze.
 	Number int   // position among all calls, starting at 1

@@ -8,12 +8,14 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
-// A Renewal is a response to a keep-alive that has reached a client.
-type Renewal struct {
-	At     int64
-	Client int
-	Lease  int64
-	TTL    int64 // in seconds, or 0 if the lease no longer exists
+// A KeepAlive is a keep-alive that a client has sent, or a response that it has received.
+type KeepAlive struct {
+	At       int64
+	Client   int
+	Node     string // node that has the stream
+	Lease    int64
+	Response bool
+	TTL      int64 // of a response, in seconds, or 0 if the lease no longer exists
 }
 
 // explainLease adds notes to a grant for the keys, the renewals and the end of its lease.
@@ -47,6 +49,8 @@ func (e *explanation) explainLease(c *Call) {
 	how := "expired"
 	if _, revoked := end.Etcd.(mvcc.Revoke); revoked {
 		how = "revoked"
+	} else {
+		e.noteLastKeepAlive(c, lease.ID, end.At)
 	}
 	if len(deleted) == 0 {
 		c.addNote(end.At, "%s without keys", how)
@@ -80,13 +84,32 @@ func (e *explanation) endOfLease(grant *Step, id int64) (end *Step, reusedAt int
 	return end, math.MaxInt64
 }
 
+// keepAlivesOf returns the keep-alives and responses of the lease of grant c, before the time until.
+func (e *explanation) keepAlivesOf(c *Call, lease, until int64) []KeepAlive {
+	return slices.DeleteFunc(slices.Clone(e.keepAlives), func(k KeepAlive) bool { return k.Lease != lease || k.At < c.Step.At || k.At >= until })
+}
+
+// noteLastKeepAlive adds a note if a lease has expired while its client was waiting for the response to a keep-alive.
+// The note names the node that had the stream, because a fault of that node is the usual cause.
+func (e *explanation) noteLastKeepAlive(c *Call, lease, expiredAt int64) {
+	var first *KeepAlive // first keep-alive on the last stream that has had no response
+	all := e.keepAlivesOf(c, lease, expiredAt)
+	for i, k := range slices.Backward(all) {
+		if k.Response || k.Node != all[len(all)-1].Node {
+			break
+		}
+		first = &all[i]
+	}
+	if first != nil {
+		c.addNote(first.At, "client %d sent a keep-alive on its stream to %s, and had no response when the lease expired", first.Client, first.Node)
+	}
+}
+
 // noteRenewals adds one note for each series of renewals before the time until. A series ends with a pause
 // of a whole TTL, and at the failure, because reports omit later notes.
 func (e *explanation) noteRenewals(c *Call, lease mvcc.Lease, until int64) {
-	renewals := slices.DeleteFunc(slices.Clone(e.renewals), func(r Renewal) bool {
-		return r.Lease != lease.ID || r.At < c.Step.At || r.At >= until
-	})
-	sameSeries := func(r, next Renewal) bool {
+	renewals := slices.DeleteFunc(e.keepAlivesOf(c, lease.ID, until), func(k KeepAlive) bool { return !k.Response })
+	sameSeries := func(r, next KeepAlive) bool {
 		paused := time.Duration(next.At-r.At).Seconds() >= float64(r.TTL)
 		return !paused && next.TTL > 0 && next.Client == r.Client && (next.At > e.end) == (r.At > e.end)
 	}
@@ -98,9 +121,9 @@ func (e *explanation) noteRenewals(c *Call, lease mvcc.Lease, until int64) {
 		case i+1 < len(renewals) && sameSeries(r, renewals[i+1]):
 			continue
 		case i == first:
-			c.addNote(r.At, "renewed by client %d", r.Client)
+			c.addNote(r.At, "renewed by client %d through %s", r.Client, r.Node)
 		default:
-			c.addNote(r.At, "renewed by client %d (%d times since %s)", r.Client, i+1-first, FormatTime(renewals[first].At))
+			c.addNote(r.At, "renewed by client %d (%d times since %s, last through %s)", r.Client, i+1-first, FormatTime(renewals[first].At), r.Node)
 		}
 		first = i + 1
 	}

@@ -19,6 +19,7 @@
 //	changes.go   the writes to each key, according to the reference store
 //	missed.go    the changes that a watch has missed
 //	lease.go     the life of a lease
+//	fold.go      loops of identical calls
 //	trigger.go   the updates after which an invariant has failed
 package history
 

@@ -15,8 +15,8 @@ import (
 //
 // A correct program may let a watch miss changes, for example if it reads the keys again. Such changes get
 // a Note. They get a Mark only if none of the calls suggests that the program has allowed for them.
-func Explain(calls []*Call, log *Log, renewals []Renewal, end int64) {
-	e := &explanation{log: log, etcdChanges: log.etcdChanges(), renewals: renewals, end: end, latest: map[int]*Call{}}
+func Explain(calls []*Call, log *Log, keepAlives []KeepAlive, end int64) {
+	e := &explanation{log: log, etcdChanges: log.etcdChanges(), keepAlives: keepAlives, end: end, latest: map[int]*Call{}}
 	for _, c := range calls {
 		e.latest[c.Client] = c
 		e.coverages = append(e.coverages, coveragesOf(c)...)
@@ -31,6 +31,7 @@ func Explain(calls []*Call, log *Log, renewals []Renewal, end int64) {
 			e.explainLease(c)
 		}
 		slices.SortStableFunc(c.Notes, func(a, b Note) int { return cmp.Compare(a.At, b.At) })
+		c.Notes = slices.Compact(c.Notes) // a node that resumes responds to several keep-alives at once
 	}
 }
 
@@ -39,7 +40,7 @@ type explanation struct {
 	etcdChanges []change
 	coverages   []coverage    // in the order of their calls
 	latest      map[int]*Call // last call of each client
-	renewals    []Renewal
+	keepAlives  []KeepAlive
 	end         int64
 }
 

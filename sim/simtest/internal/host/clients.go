@@ -61,6 +61,18 @@ func (k *Client) Dial(ctx context.Context, network, address string) (net.Conn, e
 	return k.net.Dial(ctx, network, address)
 }
 
+// NodeAt returns the name of the node with the given address, or the address itself if there is no such node.
+// It does not require the mutex.
+func (k *Client) NodeAt(address string) string {
+	target, _ := netip.ParseAddrPort(address)
+	for _, n := range k.c.nodes {
+		if n.ip == target.Addr() {
+			return n.name
+		}
+	}
+	return address
+}
+
 // Adopt records that client runs on this machine and authenticates as user. The client is closed at
 // the end of the seed.
 func (k *Client) Adopt(client io.Closer, user string) {
@@ -96,6 +108,7 @@ func (k *Client) add(call *history.Call) {
 	call.Sequence = k.calls
 	call.User = k.user
 	call.Begin = k.c.Now()
+	k.c.progress.Store(call.Begin) // a busy loop may start before all goroutines have blocked at this time
 	k.c.record.Calls = append(k.c.record.Calls, call)
 }
 
@@ -125,6 +138,7 @@ func (k *Client) Begin(call *history.Call) (end func(complete func())) {
 			call.Node = k.net.LastSender.Name
 		}
 		k.updates = slices.DeleteFunc(k.updates, func(other *history.Call) bool { return other == call })
+		c.reportProgress()
 	}
 }
 

@@ -16,7 +16,9 @@
 //	damage.go               making the files of a node unreadable
 //	injector.go             choosing random faults
 //	invariant.go            the program's invariants
-//	goroutines.go           diagnosing leaks and a bubble that is stuck
+//	goroutines.go           parsing stacks, and finding the program in them
+//	diagnose.go             explaining leaks, deadlocks, busy loops and panics
+//	exact.go                seeding the Go runtime
 //	timeline.go             recording the run for the HTML page
 //
 // The unexported methods require the mutex of the sched.Loop unless their comments state otherwise.
@@ -54,6 +56,13 @@ type Options struct {
 	Timeline bool
 	// Log, if not nil, receives the log output of the nodes.
 	Log *slog.Logger
+	// ExpectsStall shortens the time after which a busy loop or a deadlock is reported.
+	ExpectsStall bool
+	// Started, if not nil, receives the ID of the synctest bubble before the nodes start.
+	Started func(bubble int)
+	// Progress, if not nil, is called with the mutex held whenever all goroutines are blocked, and before the program
+	// receives a response. If it returns a failure, the run ends at that point.
+	Progress func(r *Record, now int64) *Failure
 }
 
 // Cluster is the simulated cluster for one seed. Its exported methods are safe for concurrent use by
@@ -87,8 +96,8 @@ type Record struct {
 	Calls  []*history.Call
 	Log    *history.Log
 	Events []Event
-	// Renewals holds the responses to the keep-alives of etcd leases.
-	Renewals []history.Renewal
+	// KeepAlives holds the keep-alives of etcd leases, and their responses.
+	KeepAlives []history.KeepAlive
 	// Observations holds the responses that the program has added with history.NewObservation.
 	Observations []*history.Call
 	// Losses holds the times at which a node may have lost a part of the state that it had applied.
@@ -103,13 +112,13 @@ type Record struct {
 	Hash      uint64 // hash of the times at which data has arrived and fsyncs have ended
 	Skipped   bool
 
-	// Cause is the message of the first failure. It is "" if the program has reported that failure itself,
-	// because package testing does not expose the messages of a test.
-	Cause string
+	// Failure is the first failure. It is zero if the program has reported that failure itself, because package
+	// testing does not expose the messages of a test.
+	Failure
 	// FailedAt is the virtual time of the first failure, or 0 if the test did not fail during the run.
 	FailedAt int64
-	// Abandoned is true if the run was stuck or leaked goroutines, and had not failed before.
-	Abandoned bool
+	// Stalled is true if a busy loop or a blocked goroutine has kept virtual time from advancing.
+	Stalled bool
 	// Involved holds the keys that a failed invariant has read.
 	Involved history.Keys
 	// FailedCheck is the check that has caused the first failure, or nil if that failure has another cause.
@@ -125,11 +134,11 @@ type Event struct {
 
 // supervision holds the fields that are shared with the supervisor outside the bubble.
 type supervision struct {
-	progress    atomic.Int64 // virtual time at which all goroutines were last blocked
+	progress    atomic.Int64 // latest virtual time that the run is known to have reached
 	bubble      atomic.Int64
 	ended       atomic.Bool
-	cause       atomic.Pointer[string]
-	abortReason chan string
+	cause       atomic.Pointer[Failure]
+	abortReason chan Failure
 	never       chan struct{} // never sent on, so a receive blocks forever
 	stopped     chan struct{} // closed when the loop has exited
 }
@@ -146,6 +155,12 @@ type tuning struct {
 func (c *Cluster) boot(t *testing.T) {
 	c.t = t
 	c.bubble.Store(int64(self().bubble))
+	if c.opts.Started != nil {
+		c.opts.Started(int(c.bubble.Load()))
+	}
+	if IsExact() {
+		seedRuntime(c.opts.Seed)
+	}
 	c.stopped = make(chan struct{})
 	c.processes = new(sync.WaitGroup)
 	c.loop = sched.New(c.opts.Seed)
@@ -181,12 +196,31 @@ func (c *Cluster) noteProgress(now int64) {
 	if c.record.FailedAt == 0 && c.t.Failed() {
 		c.record.FailedAt = now
 	}
+	if c.opts.Progress != nil {
+		c.Locked(func(*Record) { c.reportProgress() })
+	}
+}
+
+// reportProgress calls Options.Progress. It does not return if that function ends the run.
+func (c *Cluster) reportProgress() {
+	if c.opts.Progress == nil {
+		return
+	}
+	c.progress.Store(c.Now())
+	if f := c.opts.Progress(&c.record, c.Now()); f != nil {
+		c.abandon(*f)
+	}
 }
 
 func (c *Cluster) timeOut() {
-	if !c.stopping {
-		c.loop.Outside(func() { c.abandon(explainTimeout(c.opts.Timeout, c.Goroutines().ofProgram())) })
+	if c.stopping {
+		return
 	}
+	var lastCall int64
+	if calls := c.record.Calls; len(calls) > 0 {
+		lastCall = calls[len(calls)-1].Begin
+	}
+	c.loop.Outside(func() { c.abandon(explainTimeout(c.opts.Timeout, lastCall, c.Goroutines().ofProgram())) })
 }
 
 // act runs f as an event and waits for it. It must be called without the mutex. Calls at the same
@@ -274,11 +308,11 @@ func (c *Cluster) logFault(format string, args ...any) {
 	c.record.Events = append(c.record.Events, Event{At: c.Now(), Text: fmt.Sprintf(format, args...), Fault: true})
 }
 
-// fail prints cause and marks the test as failed. It does not require the mutex.
-func (c *Cluster) fail(t *testing.T, cause string) {
+// fail prints the cause of f and marks the test as failed. It does not require the mutex.
+func (c *Cluster) fail(t *testing.T, f Failure) {
 	if !t.Failed() {
-		c.cause.CompareAndSwap(nil, &cause)
+		c.cause.CompareAndSwap(nil, &f)
 	}
-	fmt.Fprintln(t.Output(), cause)
+	fmt.Fprintln(t.Output(), f.Cause)
 	t.Fail()
 }

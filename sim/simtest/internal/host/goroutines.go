@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"regexp"
@@ -10,7 +11,6 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"time"
 )
 
 // goroutine describes one goroutine in a stack dump.
@@ -28,7 +28,21 @@ type Goroutines []goroutine
 
 // frame is one call in a stack trace. Frames are ordered innermost first, and the last frame is the
 // go statement that created the goroutine.
-type frame struct{ function, line string }
+type frame struct {
+	function, line string
+	owner          owner
+	creator        bool // true for the go statement
+}
+
+// owner classifies the code of a frame.
+type owner uint8
+
+const (
+	standardLibrary owner = iota
+	harness               // the cluster, the clients, package testing, and the libraries that they call
+	library               // another module that the program under test calls
+	application           // the tests, and the other code of their module
+)
 
 var goroutineHeader = regexp.MustCompile(`^goroutine (\d+) .*?\[([^,\]]+)(?:.*synctest bubble (\d+))?`)
 
@@ -48,6 +62,7 @@ func parseGoroutines(dump []byte) (all Goroutines) {
 				g.frames = append(g.frames, parseFrame(lines[i-1], location))
 			}
 		}
+		assignOwners(g.frames)
 		all = append(all, g)
 	}
 	return all
@@ -58,9 +73,9 @@ func parseFrame(call, location string) frame {
 	location, _, _ = strings.Cut(location, " +0x")
 	if creator, isCreator := strings.CutPrefix(call, "created by "); isCreator {
 		creator, _, _ = strings.Cut(creator, " in goroutine")
-		return frame{creator, location}
+		return frame{function: creator, line: location, creator: true}
 	}
-	return frame{call[:max(strings.LastIndexByte(call, '('), 0)], location}
+	return frame{function: call[:max(strings.LastIndexByte(call, '('), 0)], line: location}
 }
 
 // self returns the goroutine ID and the synctest bubble of the caller. The stack frames in the
@@ -70,12 +85,14 @@ func self() goroutine {
 	return parseGoroutines(header[:runtime.Stack(header, false)])[0]
 }
 
-// Goroutines returns all goroutines in the cluster's synctest bubble, except the calling one.
+// Goroutines returns all goroutines in the cluster's synctest bubble, except the calling one, in the order of their IDs.
 func (c *Cluster) Goroutines() Goroutines {
 	for size := 1 << 20; ; size *= 4 {
 		dump := make([]byte, size)
 		if n := runtime.Stack(dump, true); n < size {
-			return parseGoroutines(dump[:n])[1:].only(func(g goroutine) bool { return g.bubble == int(c.bubble.Load()) })
+			all := parseGoroutines(dump[:n])[1:].only(func(g goroutine) bool { return g.bubble == int(c.bubble.Load()) })
+			slices.SortFunc(all, func(a, b goroutine) int { return cmp.Compare(a.id, b.id) })
+			return all
 		}
 	}
 }
@@ -89,6 +106,15 @@ func (gs Goroutines) only(keep func(goroutine) bool) Goroutines {
 func (gs Goroutines) ofProgram() Goroutines {
 	return gs.only(func(g goroutine) bool {
 		return slices.ContainsFunc(g.frames, frame.ofProgram) || !slices.ContainsFunc(g.frames, frame.ofHarness)
+	})
+}
+
+// leaked is like ofProgram, but also omits the goroutines that etcd's packages have started, such as that of a
+// concurrency.Session. Those end when their client is closed.
+func (gs Goroutines) leaked() Goroutines {
+	return gs.ofProgram().only(func(g goroutine) bool {
+		frames := g.programFrames()
+		return len(frames) == 0 || slices.ContainsFunc(frames, func(f frame) bool { return !strings.HasPrefix(f.function, etcdClient) })
 	})
 }
 
@@ -123,22 +149,62 @@ func (gs Goroutines) notDurablyBlocked() Goroutines {
 
 var blockedState = regexp.MustCompile(`^(sync\.|IO wait|chan |select)`)
 
-// allBlocked reports whether gs is not empty and all of its goroutines are blocked, rather than
-// running or runnable.
+// isBlocked reports whether g is blocked, rather than running or runnable.
+func (g goroutine) isBlocked() bool { return blockedState.MatchString(g.state) }
+
+// allBlocked reports whether gs is not empty and all of its goroutines are blocked.
 func (gs Goroutines) allBlocked() bool {
-	return len(gs) > 0 && !slices.ContainsFunc(gs, func(g goroutine) bool { return !blockedState.MatchString(g.state) })
+	return len(gs) > 0 && !slices.ContainsFunc(gs, func(g goroutine) bool { return !g.isBlocked() })
 }
 
-// harnessPrefixes holds the import paths of the cluster, the clients and the libraries that they use.
-var harnessPrefixes = []string{"testing.", "testing/", "go.etcd.io/etcd/", "google.golang.org/grpc", "golang.org/x/net/",
+const (
+	module     = "github.com/openvstorage/arakoon-go/"
+	etcdClient = "go.etcd.io/etcd/client/v3"
+)
+
+// harnessPrefixes holds the import paths of the cluster and the clients. It does not cover the packages that are
+// built on etcd's client, such as concurrency, because they may be the code under test.
+var harnessPrefixes = []string{"testing.", "testing/", "google.golang.org/grpc", "golang.org/x/net/",
+	etcdClient + ".", etcdClient + "/internal/", etcdClient + "/credentials", "go.etcd.io/etcd/client/pkg/", "go.etcd.io/etcd/api/",
 	module + "core", module + "kvstore", module + "realnet", module + "model", module + "sim"}
 
-const module = "github.com/openvstorage/arakoon-go/"
-
-func (f frame) ofHarness() bool {
-	inPackage := slices.ContainsFunc(harnessPrefixes, func(prefix string) bool { return strings.HasPrefix(f.function, prefix) })
-	return inPackage && !strings.Contains(f.line, "_test.go:") && !strings.Contains(f.function, "/examples/")
+// assignOwners sets the owner of each frame. A library counts as part of the harness if the harness has called it.
+// Otherwise a report would blame the logger of etcd's client for a loop that calls that client.
+func assignOwners(frames []frame) {
+	caller := standardLibrary
+	for i, f := range slices.Backward(frames) {
+		o := ownerOf(f)
+		if o == library && caller == harness && !strings.HasPrefix(f.function, etcdClient) {
+			o = harness
+		}
+		frames[i].owner = o
+		caller = cmp.Or(o, caller)
+	}
 }
+
+// ownerOf classifies a frame by its function alone. Other modules are recognized by a dot in the first element of
+// the import path. The main module is checked separately, because its path need not contain a dot.
+func ownerOf(f frame) owner {
+	inPackage := func(prefix string) bool { return strings.HasPrefix(f.function, prefix) }
+	first, _, nested := strings.Cut(f.function, "/")
+	switch {
+	case strings.Contains(f.line, "_test.go:"), inPackage(module) && strings.Contains(f.function, "/examples/"):
+		return application
+	case slices.ContainsFunc(harnessPrefixes, inPackage):
+		return harness
+	case mainModule() != "" && inPackage(mainModule()):
+		return application
+	case nested && strings.Contains(first, "."):
+		return library
+	default:
+		return standardLibrary
+	}
+}
+
+func (f frame) ofHarness() bool { return f.owner == harness }
+
+// ofProgram reports whether f belongs to the program under test, which includes its libraries.
+func (f frame) ofProgram() bool { return f.owner == application || f.owner == library }
 
 // mainModule returns the path of the module under test, or "" if it is unknown.
 var mainModule = sync.OnceValue(func() string {
@@ -148,45 +214,104 @@ var mainModule = sync.OnceValue(func() string {
 	return ""
 })
 
-// ofProgram reports whether f belongs to the program under test, rather than to Arakoon, a client or
-// the standard library. Third-party packages are recognized by a dot in the first element of the import
-// path. The main module is checked separately, because its path need not contain a dot.
-func (f frame) ofProgram() bool {
-	first, _, nested := strings.Cut(f.function, "/")
-	ownModule := mainModule() != "" && strings.HasPrefix(f.function, mainModule())
-	return !f.ofHarness() && (nested && strings.Contains(first, ".") || ownModule || strings.Contains(f.line, "_test.go:"))
-}
-
-// Source returns the file name and line of the innermost call in stack that belongs to the program
-// under test, or "" if there is none.
+// Source returns the file name and line of the innermost call in stack that belongs to the application. If the
+// application has made that call through a library, the library's innermost call follows. The result is "" if no
+// call belongs to either.
 func Source(stack []uintptr) string {
-	frames := runtime.CallersFrames(stack)
+	var g goroutine
+	calls := runtime.CallersFrames(stack)
 	for more := len(stack) > 0; more; {
 		var call runtime.Frame
-		call, more = frames.Next()
-		if f := (frame{call.Function, fmt.Sprint(call.File, ":", call.Line)}); f.ofProgram() {
-			return path.Base(f.line)
-		}
+		call, more = calls.Next()
+		g.frames = append(g.frames, frame{function: call.Function, line: fmt.Sprint(call.File, ":", call.Line)})
 	}
-	return ""
+	assignOwners(g.frames)
+	frames := g.programFrames()
+	if len(frames) == 0 {
+		return ""
+	}
+	innermost := path.Base(frames[0].line)
+	if i := slices.IndexFunc(frames, func(f frame) bool { return f.owner == application }); i > 0 {
+		return path.Base(frames[i].line) + " via " + innermost
+	}
+	return innermost
 }
 
-// lines formats the innermost frames of g that belong to the program under test. If there are none,
-// it formats those of Arakoon and the clients, or else the two outermost frames.
-func (g goroutine) lines() string {
-	const most = 4
-	frames := slices.DeleteFunc(slices.Clone(g.frames), func(f frame) bool { return !f.ofProgram() })
+func (g goroutine) programFrames() []frame {
+	return slices.DeleteFunc(slices.Clone(g.frames), func(f frame) bool { return !f.ofProgram() })
+}
+
+// relevantFrames returns the frames of g that belong to the program under test. If there are none, it returns
+// those of the harness, or else the two outermost frames.
+func (g goroutine) relevantFrames() []frame {
+	frames := g.programFrames()
 	if len(frames) == 0 {
 		frames = slices.DeleteFunc(slices.Clone(g.frames), func(f frame) bool { return !f.ofHarness() })
 	}
 	if len(frames) == 0 {
 		frames = g.frames[max(len(g.frames)-2, 0):]
 	}
+	return frames
+}
+
+// innermost returns the innermost relevant frame, or the zero value if g has no frames.
+func (g goroutine) innermost() frame {
+	if frames := g.relevantFrames(); len(frames) > 0 {
+		return frames[0]
+	}
+	return frame{}
+}
+
+// origin identifies the task of g. It is the outermost relevant function that g runs.
+func (g goroutine) origin() string {
+	for _, f := range slices.Backward(g.relevantFrames()) {
+		if !f.creator {
+			return f.function
+		}
+	}
+	return ""
+}
+
+// origins returns a string that identifies the tasks of the goroutines, regardless of their number and order.
+func (gs Goroutines) origins() string {
+	var all []string
+	for _, g := range gs {
+		all = append(all, g.origin())
+	}
+	slices.Sort(all)
+	return strings.Join(slices.Compact(all), " ")
+}
+
+// lines formats the relevant frames of g. Of a deep stack, it formats only both ends.
+func (g goroutine) lines() string {
+	const inner, outer = 5, 2
+	frames := g.relevantFrames()
 	var text strings.Builder
-	for _, f := range frames[:min(len(frames), most)] {
-		fmt.Fprintf(&text, "    %s  %s\n", f.line, f.function[strings.LastIndex(f.function, "/")+1:])
+	for i, f := range frames {
+		switch {
+		case i < inner || i >= len(frames)-outer:
+			fmt.Fprintf(&text, "    %v\n", f)
+		case i == inner:
+			text.WriteString("    ...\n")
+		}
 	}
 	return text.String()
+}
+
+// String returns the location and the name of the function.
+func (f frame) String() string {
+	name := f.function[strings.LastIndex(f.function, "/")+1:]
+	if f.creator {
+		name = "(goroutine started by " + name + ")"
+	}
+	return f.line + "  " + name
+}
+
+// packagePath returns the import path of the function.
+func (f frame) packagePath() string {
+	folder, name := path.Split(f.function)
+	name, _, _ = strings.Cut(name, ".")
+	return folder + name
 }
 
 // String formats the states and stack frames of the goroutines, omitting duplicates.
@@ -199,59 +324,4 @@ func (gs Goroutines) String() string {
 		}
 	}
 	return strings.Join(places[:min(len(places), most)], "")
-}
-
-// explainBlocked returns the failure message for a test in which virtual time cannot advance.
-// holding lists the goroutines that cause this by blocking on a socket, a mutex or a channel from
-// outside the synctest bubble.
-func explainBlocked(holding, all Goroutines) string {
-	waitsFor := func(what string) bool {
-		return slices.ContainsFunc(holding, func(g goroutine) bool { return strings.Contains(g.state, what) })
-	}
-	others := all.ofProgram().only(func(g goroutine) bool { return strings.Contains(g.state, "(durable)") })
-	switch {
-	case len(holding.ofProgram()) == 0:
-		return fmt.Sprintf("simtest: virtual time cannot advance, because a goroutine of a node or a client is blocked outside the simulation:\n%v"+
-			"Next: if it waits for a context or a channel of yours, create that inside the test function. "+
-			"Otherwise report this as a bug in Arakoon, and include the test and the seed.", holding)
-	case waitsFor("IO wait"):
-		return fmt.Sprintf("simtest: virtual time cannot advance, because the program is blocked on a real socket:\n%v"+
-			"The other goroutines of the program are at:\n%v"+
-			"Next: use a connection from net.Pipe, or call the server code directly, for example an HTTP handler with httptest.NewRecorder.", holding, others)
-	case waitsFor("Mutex"):
-		return fmt.Sprintf("simtest: virtual time cannot advance, because the program is blocked on a sync.Mutex or sync.Once:\n%v"+
-			"The lock is held by one of these goroutines, which are waiting for the cluster or a timer:\n%v"+
-			"Next: unlock the mutex before calling the client or sleeping, or use a channel with a capacity of 1 as the lock.", holding, others)
-	default:
-		return fmt.Sprintf("simtest: virtual time cannot advance, because the program is blocked on a channel or sync.WaitGroup that was created outside the test function:\n%v"+
-			"Next: create it inside the function that you pass to Run, and derive contexts from that function's t.Context().", holding)
-	}
-}
-
-func explainBusy(busy Goroutines) string {
-	return fmt.Sprintf("simtest: virtual time cannot advance, because the program has used %v of CPU time without blocking:\n%v"+
-		"Next: call time.Sleep in polling loops, and exit them when their context is done.", BusyLimit, busy)
-}
-
-func explainLeak(left Goroutines) string {
-	return fmt.Sprintf("simtest: goroutine leak: these goroutines are still running more than a minute of virtual time after the test function returned:\n%v"+
-		"Next: pass them t.Context(), which is canceled when the test ends, or stop them in t.Cleanup.", left)
-}
-
-// explainLeftovers returns the failure message for goroutines that outlive the clients and the nodes.
-func explainLeftovers(left Goroutines) string {
-	ofClients := left.only(func(g goroutine) bool {
-		return g.calls("realnet/client.") || g.calls("go.etcd.io/etcd/client/") || g.calls("grpcsync.")
-	})
-	if len(ofClients) > 0 {
-		return fmt.Sprintf("simtest: goroutine leak: a client was still open when the test ended:\n%v"+
-			"Next: close every client that you create from ClientConfig.", ofClients)
-	}
-	return fmt.Sprintf("simtest: these goroutines are still running more than a minute of virtual time after their node was closed:\n%v"+
-		"Next: report this as a bug in Arakoon, and include the test and the seed.", left)
-}
-
-func explainTimeout(timeout time.Duration, waiting Goroutines) string {
-	return fmt.Sprintf("simtest: the test timed out after %v of virtual time. Its goroutines are blocked at:\n%v"+
-		"Next: check why these goroutines are blocked. If the test needs more time, increase Config.Timeout.", timeout, waiting)
 }

@@ -93,7 +93,7 @@ func (c *Cluster) checkAlways(checks []func(State) error, view *kvstore.View) {
 			c.invariants.always = nil
 		}
 	case <-late.C:
-		c.abandon("simtest: a check registered with Always blocked, because it slept or used the cluster or a client.\nNext: change the check so that it only reads its State argument.")
+		c.abandon(Failure{Cause: "simtest: a check registered with Always blocked, because it slept or used the cluster or a client.\nNext: change the check so that it only reads its State argument."})
 	}
 }
 
@@ -138,7 +138,7 @@ func (c *Cluster) runCheck(check func(State) error, view *kvstore.View, always b
 	}
 	if err != nil {
 		record.Message = err.Error()
-		c.fail(c.t, fmt.Sprintf("invariant violated at %s: %v", history.FormatTime(c.Now()), err))
+		c.fail(c.t, Failure{Cause: fmt.Sprintf("invariant violated at %s: %v", history.FormatTime(c.Now()), err)})
 	}
 	return err == nil
 }

@@ -21,32 +21,30 @@ import (
 func Run(t *testing.T, opts Options, program func(*testing.T, *Cluster)) (*Cluster, *Record) {
 	defer steadyScheduler()()
 	c := &Cluster{opts: opts, record: Record{Log: history.NewLog(opts.Functions), MemberIDs: map[uint64]string{}}}
-	c.abortReason = make(chan string)
+	c.abortReason = make(chan Failure)
 	c.never = make(chan struct{})
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
 		synctest.Test(t, func(t *testing.T) { c.runProgram(t, program) })
 	}()
-	reason := c.supervise(ended)
+	reason, stalled := c.supervise(ended)
 	c.ended.Store(true)
-	// Take the mutex and never release it. If the run was aborted, its remaining goroutines then
-	// cannot modify the record while the report is written.
-	c.loop.TryLock()
+	c.freeze()
 	r := &c.record
 	switch {
-	case reason == "":
+	case reason.Cause == "":
 	case c.t.Failed():
 		// A failure often skips the code that stops goroutines or releases a lock. The reason is printed
-		// without its prefix, so that neither simtest.Fails nor the minimizer takes it for the cause.
-		fmt.Fprintln(t.Output(), "After this failure, the seed did not end cleanly:", strings.TrimPrefix(reason, "simtest: "))
+		// without its prefix, so that simtest.Fails does not take it for the cause.
+		fmt.Fprintln(t.Output(), "After this failure, the seed did not end cleanly:", strings.TrimPrefix(reason.Cause, "simtest: "))
 		t.Fail()
 	default:
 		c.fail(t, reason)
-		r.Abandoned = true
 	}
-	if cause := c.cause.Load(); cause != nil {
-		r.Cause = *cause
+	r.Stalled = stalled
+	if f := c.cause.Load(); f != nil {
+		r.Failure = *f
 	}
 	if !c.stopping {
 		r.Duration = c.progress.Load()
@@ -54,6 +52,19 @@ func Run(t *testing.T, opts Options, program func(*testing.T, *Cluster)) (*Clust
 	r.Skipped = c.t.Skipped()
 	history.Sort(r.Calls)
 	return c, r
+}
+
+// freeze takes the mutex and never releases it. If the run was aborted, its remaining goroutines then cannot modify
+// the record while the report is written. A busy loop releases the mutex soon. Any other goroutine that holds it is
+// blocked forever, which has the same effect.
+func (c *Cluster) freeze() {
+	const attempts = 50
+	for range attempts {
+		if c.loop.TryLock() {
+			return
+		}
+		time.Sleep(time.Millisecond)
+	}
 }
 
 // runtimeSettings counts the runs in progress, and holds the settings of the Go runtime from before them.
@@ -123,7 +134,7 @@ func (c *Cluster) runProgram(t *testing.T, program func(*testing.T, *Cluster)) {
 // recoverPanic converts a panic in the program into a test failure. It must be deferred.
 func (c *Cluster) recoverPanic() {
 	if p := recover(); p != nil {
-		c.fail(c.t, fmt.Sprintf("panic: %v\n%s", p, strings.TrimSuffix(parseGoroutines(debug.Stack())[0].lines(), "\n")))
+		c.fail(c.t, explainPanic(fmt.Sprint("panic: ", p), parseGoroutines(debug.Stack())[0]))
 	}
 }
 
@@ -137,14 +148,14 @@ func (c *Cluster) finish() {
 	c.act(func() { c.injector.stopped = true })
 	// If goroutines have leaked, abort the seed instead of shutting down. A leaked goroutine might
 	// spin once its client is closed.
-	if left := c.remaining(Goroutines.ofProgram); len(left) > 0 {
+	if left := c.remaining(Goroutines.leaked); len(left) > 0 {
 		c.abandon(explainLeak(left))
 	}
 	if !c.t.Failed() {
 		c.Check()
 	}
 	if c.checksNativeKeys.Load() && !c.usesNativeKeys.Load() && len(c.clients) > 0 {
-		c.fail(c.t, "simtest: a check has read the native key space, which is empty because the program has only etcd clients.\nNext: read from State.Etcd().")
+		c.fail(c.t, Failure{Cause: "simtest: a check has read the native key space, which is empty because the program has only etcd clients.\nNext: read from State.Etcd()."})
 	}
 	c.act(func() {
 		c.stopping = true
@@ -183,14 +194,14 @@ func (c *Cluster) remaining(selected func(Goroutines) Goroutines) (left Goroutin
 
 // abandon asks the supervisor to fail the seed with the given reason, and never returns. It blocks
 // on a channel that was created outside the bubble, which stops virtual time.
-func (c *Cluster) abandon(reason string) {
+func (c *Cluster) abandon(reason Failure) {
 	c.abortReason <- reason
 	<-c.never
 }
 
 // abandonLater is like abandon for callers that hold the mutex and must not block.
-func (c *Cluster) abandonLater(reason string) {
-	c.loop.After(0, 0, func() { c.loop.Outside(func() { c.abandon(reason) }) })
+func (c *Cluster) abandonLater(cause string) {
+	c.loop.After(0, 0, func() { c.loop.Outside(func() { c.abandon(Failure{Cause: cause}) }) })
 }
 
 // The supervisor checks every pollInterval of real time whether virtual time has advanced. It
@@ -198,47 +209,60 @@ func (c *Cluster) abandonLater(reason string) {
 // checks. It also aborts a seed that uses BusyLimit of CPU time without advancing. That limit
 // measures CPU time so that an overloaded machine does not cause failures.
 const (
-	pollInterval    = 250 * time.Millisecond
-	maxBlockedPolls = 8
+	pollInterval     = 250 * time.Millisecond
+	maxBlockedPolls  = 8
+	defaultBusyLimit = 20 * time.Second
 )
 
 // BusyLimit is a variable so that tests can lower it.
-var BusyLimit = 20 * time.Second
+var BusyLimit = defaultBusyLimit
 
-// supervise waits for the bubble to finish and returns the empty string. If the bubble gets stuck
-// or is abandoned, supervise returns a message that explains why.
-func (c *Cluster) supervise(ended <-chan struct{}) (reason string) {
-	tick := time.NewTicker(pollInterval)
+// With Options.ExpectsStall, the supervisor waits for this fraction of the usual times.
+const expectedStallDivisor = 20
+
+// supervise waits for the bubble to finish and returns the zero value. If the bubble is abandoned or has stalled,
+// supervise returns the reason.
+func (c *Cluster) supervise(ended <-chan struct{}) (reason Failure, stalled bool) {
+	interval := pollInterval
+	stall := stall{busySince: ProcessorTime(), busyLimit: BusyLimit}
+	if c.opts.ExpectsStall {
+		interval /= expectedStallDivisor
+		stall.busyLimit = min(BusyLimit, defaultBusyLimit/expectedStallDivisor)
+	}
+	tick := time.NewTicker(interval)
 	defer tick.Stop()
-	stall := stall{busySince: ProcessorTime()}
-	for reason == "" {
+	for reason.Cause == "" {
 		select {
 		case <-ended:
-			return ""
+			return Failure{}, false
 		case reason = <-c.abortReason:
+			return reason, false
 		case <-tick.C:
 			reason = stall.poll(c)
 		}
 	}
-	return reason
+	return reason, true
 }
 
 // stall tracks how long the virtual time of a bubble has not advanced.
 type stall struct {
+	busyLimit time.Duration
 	progress  int64 // virtual time at the previous poll
 	blocked   int
 	busySince time.Duration // CPU time of the process when virtual time last advanced
+	running   Goroutines    // the goroutines of the program that were running at each poll since then
 }
 
-// poll inspects the bubble. It returns a diagnosis if the bubble is stuck, and the empty string if
+// poll inspects the bubble. It returns a diagnosis if the bubble is stuck, and the zero value if
 // the bubble may still make progress.
-func (s *stall) poll(c *Cluster) string {
+func (s *stall) poll(c *Cluster) Failure {
 	if progress := c.progress.Load(); progress != s.progress {
-		*s = stall{progress: progress, busySince: ProcessorTime()}
-		return ""
+		*s = stall{busyLimit: s.busyLimit, progress: progress, busySince: ProcessorTime()}
+		return Failure{}
 	}
 	all := c.Goroutines()
 	holding := all.notDurablyBlocked()
+	s.running = append(s.running, holding.ofProgram().only(func(g goroutine) bool { return !g.isBlocked() })...)
 	s.blocked++
 	if !holding.allBlocked() {
 		s.blocked = 0
@@ -246,10 +270,10 @@ func (s *stall) poll(c *Cluster) string {
 	switch {
 	case s.blocked >= maxBlockedPolls:
 		return explainBlocked(holding, all)
-	case ProcessorTime()-s.busySince >= BusyLimit && len(holding.ofProgram()) > 0:
-		return explainBusy(holding.ofProgram())
+	case ProcessorTime()-s.busySince >= s.busyLimit && len(s.running) > 0:
+		return explainBusy(s.running, s.busyLimit)
 	default:
-		return ""
+		return Failure{}
 	}
 }
 

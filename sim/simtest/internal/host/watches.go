@@ -18,6 +18,7 @@ func (k *Client) whileTestRuns(f func(now int64)) {
 	defer k.c.loop.Unlock()
 	if k.c.t.Context().Err() == nil {
 		f(k.c.Now())
+		k.c.reportProgress()
 	}
 }
 
@@ -50,10 +51,12 @@ func (k *Client) EndWatch(call *history.Call, how history.Ending, reason string)
 	})
 }
 
-// Renewed records the response to a keep-alive.
-func (k *Client) Renewed(lease, ttl int64) {
+// KeepAlive records a keep-alive or the response to one. It sets the fields At and Client of m.
+func (k *Client) KeepAlive(m history.KeepAlive) {
 	k.whileTestRuns(func(now int64) {
-		k.c.record.Renewals = append(k.c.record.Renewals, history.Renewal{At: now, Client: k.Number, Lease: lease, TTL: ttl})
+		m.At = now
+		m.Client = k.Number
+		k.c.record.KeepAlives = append(k.c.record.KeepAlives, m)
 	})
 }
 
