@@ -80,7 +80,7 @@ func (c *compression) sample(src disk.File) error {
 		return err
 	}
 	c.sampleFirst = false
-	c.shrinksLittle = goodRatio*len(s2.Encode(nil, raw[:n])) > n
+	c.shrinksLittle = goodRatio*len(compressBlock(nil, raw[:n])) > n
 	return nil
 }
 
@@ -138,7 +138,7 @@ func (c *compression) compressSlice(src, f disk.File) error {
 		} else if got < len(raw) {
 			clear(raw[got:])
 		}
-		b := s2.Encode(packed, raw)
+		b := compressBlock(packed, raw)
 		if _, err := f.WriteAt(b, c.writeOffset); err != nil {
 			return err
 		}

@@ -88,9 +88,15 @@ func (h *compressedHead) blockLen(k int) int {
 	return int(min(h.rawBytes-int64(len(h.rawHeader))-int64(k)*h.blockBytes, h.blockBytes))
 }
 
+// compressBlock returns raw in the block format of S2. It uses the memory of buffer if that is large enough.
+func compressBlock(buffer, raw []byte) []byte {
+	//lint:ignore SA1019 The successor of S2 has another format, which earlier releases could not read.
+	return s2.Encode(buffer, raw)
+}
+
 // encode returns both copies of the header, each padded to a page boundary.
 func (h *compressedHead) encode() []byte {
-	packed := s2.Encode(nil, h.rawHeader)
+	packed := compressBlock(nil, h.rawHeader)
 	b := append(compressedFormat.begin(), 1)
 	b = endian.AppendUint64(endian.AppendUint64(b, h.number), uint64(h.rawBytes))
 	for _, n := range []int{len(h.rawHeader), len(packed), len(h.blocks)} {

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/klauspost/compress/s2"
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -215,7 +214,7 @@ func resumCompressed(b []byte) {
 // Such blocks must not cause a large allocation.
 func TestBlocksThatClaimAHugeLength(t *testing.T) {
 	h := compressedHead{number: 1, rawBytes: 3 * pageBytes, rawHeader: make([]byte, 2*pageBytes)}
-	packed := s2.Encode(nil, make([]byte, 64<<20))
+	packed := compressBlock(nil, make([]byte, 64<<20))
 	h.blocks = []block{{0, uint32(len(packed)), crcOf(saltCRC(1), packed)}}
 	b := append(h.encode(), packed...)
 	d := simdisk.NewMem(0)

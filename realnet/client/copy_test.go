@@ -6,7 +6,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func tokenAt(instance uint64) ResumeToken { return ResumeToken{Cluster: [16]byte{7}, Instance: instance} }
+func tokenAt(instance uint64) ResumeToken {
+	return ResumeToken{Cluster: [16]byte{7}, Instance: instance}
+}
 
 func TestCopy_ShowsNoContentThatIsIncomplete(t *testing.T) {
 	var c Copy

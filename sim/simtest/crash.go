@@ -162,7 +162,7 @@ func (n notice) reportCrash(out io.Writer, crash host.Failure) {
 		report = c.crash.Cause + "\nThe events and calls before the crash are unknown, because the seed did not repeat exactly.\n"
 	}
 	fmt.Fprint(out, report)
-	printReplay(out, n.Command, selection...)
+	printReplay(out, n.Command, n.Trial.IsReplay, selection...)
 }
 
 // crashTrials repeats a seed that has crashed.

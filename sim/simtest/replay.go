@@ -112,6 +112,9 @@ func (s *suite) compareWithFailure(t *testing.T, r *run) {
 	if err != nil {
 		return
 	}
+	if !t.Failed() {
+		fmt.Fprintln(t.Output(), "This seed has failed in an earlier run, and now passes.")
+	}
 	if d := difference(strings.Split(string(kept), "\n"), r.transcript()); d != "" {
 		fmt.Fprint(t.Output(), "This replay diverged from the run that failed. ", d)
 		return

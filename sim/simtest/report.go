@@ -56,7 +56,7 @@ func (s *suite) reportFailure(t *testing.T, r *run) {
 			s.writePage(t, r)
 		}
 	}
-	printReplay(out, s.testCommand(), selection...)
+	printReplay(out, s.testCommand(), isReplay(), selection...)
 	s.keepFailure(r)
 }
 
@@ -66,10 +66,11 @@ func printMinimized(out io.Writer, needed, all []string) {
 	}
 }
 
-// printReplay prints the command that runs a test with the flags that select one of its runs.
-func printReplay(out io.Writer, command string, selection ...string) {
+// printReplay prints the command that runs a test with the flags that select one of its runs. A replay needs no
+// warning that it may diverge, because it is compared with the run that failed.
+func printReplay(out io.Writer, command string, wasReplay bool, selection ...string) {
 	fmt.Fprintf(out, "%s\n  %s %s\n", replayHeading, command, strings.Join(selection, " "))
-	if !host.IsExact() {
+	if !host.IsExact() && !wasReplay {
 		fmt.Fprintf(out, "With plain go test, a seed may not replay, because the Go runtime makes random choices. To find one that does:\n  %s\n",
 			strings.Replace(command, plainCommand, exactCommand, 1))
 	}
@@ -99,7 +100,7 @@ func last[T any](all []T, n int) []T {
 }
 
 // unknownCause stands for a message that the program has passed to t.Error, t.Fatal or their variants.
-const unknownCause = "The test failed. See the output of go test."
+const unknownCause = "The test has reported an error of its own."
 
 // headline summarizes the message of a failure in one line.
 func headline(cause string) string {
@@ -227,11 +228,14 @@ func (r *run) involvedCalls() []*history.Call {
 }
 
 // involvedKeys returns the keys that the failed invariant has read. Any other failure does not name its
-// keys, so those of the last read or update and of all suspicious calls are used. The keys of stale reads are
+// keys, so those of the last read, update or canceled watch and of all suspicious calls are used. The keys of stale reads are
 // included in both cases, because a stale read of one key can cause a wrong write of another. So are the other keys
 // of a suspicious update of an involved key.
 func (r *run) involvedKeys(calls []*history.Call) history.Keys {
 	keys := slices.Clone(r.Involved)
+	if latest := r.lastOutcome(); len(keys) == 0 && latest != nil && latest.WasCanceled() {
+		keys = latest.Keys()
+	}
 	for _, c := range slices.Backward(calls) {
 		if len(keys) > 0 {
 			break

@@ -108,7 +108,7 @@ func Run(t *testing.T, cfg Config, program func(t *testing.T, c *Cluster)) {
 	case !passed:
 		t.FailNow()
 	case s.seeds == 0:
-		t.Fatal("simtest: no seed has run. Next: select one seed with -simtest.seed instead of -run. With -simtest.shard, run at least as many seeds as there are shards.")
+		t.Fatal("simtest: no seed has run. Next: with -simtest.shard, run at least as many seeds as there are shards. To select one seed, use -simtest.seed instead of -run.")
 	case s.skipped == s.seeds:
 		t.SkipNow()
 	}

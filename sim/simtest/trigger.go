@@ -59,18 +59,24 @@ func (r *run) failedCheck() (check history.Check, name string) {
 	if r.FailedCheck != nil {
 		return *r.FailedCheck, "The check"
 	}
-	var latest *history.Call
-	for _, c := range r.Calls {
-		returned := c.Watch == nil && c.End != 0 && c.End <= r.failedAt()
-		if returned && len(c.Keys()) > 0 && (latest == nil || c.End >= latest.End) {
-			latest = c
-		}
-	}
+	latest := r.lastOutcome()
 	if latest == nil || r.Cause != "" {
 		return history.Check{}, ""
 	}
 	check = history.Check{Instance: r.Log.AppliedAt(r.failedAt()), Keys: latest.Keys()}
 	return check, fmt.Sprintf("The last call (%d)", latest.Number)
+}
+
+// lastOutcome returns the last call on keys that has returned before the failure, or nil. A watch that the server has
+// canceled counts as such a call.
+func (r *run) lastOutcome() (latest *history.Call) {
+	for _, c := range r.Calls {
+		returned := (c.Watch == nil || c.WasCanceled()) && c.End != 0 && c.End <= r.failedAt()
+		if returned && len(c.Keys()) > 0 && (latest == nil || c.End >= latest.End) {
+			latest = c
+		}
+	}
+	return latest
 }
 
 // printExcerpts prints the first updates, up to limit, with their calls and their first writes. It returns the

@@ -29,7 +29,16 @@ import (
 	"strings"
 )
 
+const usage = `Usage: exacttest [build and test flags] [packages] [flags of the test binary]
+
+Exacttest runs go test with a Go runtime whose random choices depend on the seed of package simtest.
+It takes the same arguments as go test. Put the flags of simtest after the packages.`
+
 func main() {
+	if len(os.Args) == 2 && slices.Contains([]string{"-h", "-help", "--help"}, os.Args[1]) {
+		fmt.Println(usage)
+		return
+	}
 	err := run(os.Args[1:])
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		os.Exit(max(exit.ExitCode(), 1))

@@ -111,6 +111,9 @@ func (c *Call) WatchEnded(at int64, how Ending, reason string) {
 	c.addNote(at, "%s%s", how, optional(": %s", shorten(reason)))
 }
 
+// WasCanceled reports whether the call is a watch that the server has canceled.
+func (c *Call) WasCanceled() bool { return c.Watch != nil && c.Watch.ending == Canceled }
+
 // unit returns the name of the watch's positions.
 func (w *Watch) unit() string {
 	if w.Span.Etcd {

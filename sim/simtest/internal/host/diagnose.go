@@ -70,11 +70,13 @@ func explainMutex(waiting, others Goroutines) string {
 		samePackage := func(w goroutine) bool { return w.innermost().packagePath() == g.innermost().packagePath() }
 		switch {
 		case !slices.ContainsFunc(waiting, samePackage):
-			return 2
-		case strings.HasPrefix(g.state, "sync.") || strings.HasPrefix(g.state, "chan "):
+			return 3
+		case strings.HasPrefix(g.state, "sync."):
 			return 0
-		default:
+		case strings.HasPrefix(g.state, "chan "):
 			return 1
+		default:
+			return 2
 		}
 	}
 	slices.SortStableFunc(others, func(a, b goroutine) int { return cmp.Compare(rank(a), rank(b)) })
@@ -109,7 +111,8 @@ func mostFrequent(gs Goroutines, key func(goroutine) string) []string {
 func explainLeak(left Goroutines) Failure {
 	return Failure{Place: left.origins(), Cause: fmt.Sprintf(
 		"simtest: goroutine leak: these goroutines are still running more than a minute of virtual time after the test function returned:\n%v"+
-			"Next: pass them t.Context(), which is canceled when the test ends, or stop them in t.Cleanup.", left)}
+			"Next: pass them t.Context(), which is canceled when the test ends, or stop them in t.Cleanup. "+
+			"If they wait in a library that takes no context, close its client in t.Cleanup.", left)}
 }
 
 // explainLeftovers returns the failure for goroutines that outlive the clients and the nodes.
