@@ -1,4 +1,4 @@
-package certs_test
+package authority_test
 
 import (
 	"context"

@@ -1,7 +1,6 @@
-package certs_test
+package authority_test
 
 import (
-	"crypto/tls"
 	"errors"
 	"os"
 	"testing"
@@ -15,6 +14,9 @@ import (
 )
 
 const day = 24 * time.Hour
+
+// The tests of package certs that need certificates are in this directory. The client links that package, so
+// "go mod tidy" would otherwise fetch the dependencies of package authority for every user of the client.
 
 // issued makes a CA with a certificate of node n0.
 func issued(t *testing.T) (*authority.Authority, certs.Paths) {
@@ -107,32 +109,5 @@ func TestOpen_RefusesInvalidCertificates(t *testing.T) {
 		require.Error(t, err, "%+v", paths)
 		key, _ := os.ReadFile(good.Key)
 		require.NotContains(t, err.Error(), string(key[30:60]), "an error quotes the key")
-	}
-}
-
-func TestParseSuites(t *testing.T) {
-	for list, want := range map[string][]uint16{
-		"AES128-SHA":                          {tls.TLS_RSA_WITH_AES_128_CBC_SHA},
-		"EECDH+aRSA+AESGCM:!AES256 @STRENGTH": {tls.TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256},
-		"!SHA1:RSA:-AESGCM:unknown:!aNULL":    {tls.TLS_RSA_WITH_AES_128_CBC_SHA256},
-		"CHACHA20,-CHACHA20,AES256-SHA":       {tls.TLS_RSA_WITH_AES_256_CBC_SHA},
-		"RC4-SHA:DES-CBC3-SHA":                nil,
-		"HIGH:!ALL:HIGH":                      nil,
-		"":                                    nil,
-	} {
-		got, err := certs.ParseSuites(list)
-		require.Equal(t, want, got, list)
-		require.Equal(t, want == nil, err != nil, list)
-	}
-}
-
-func TestProtocol_OldSuitesOnlyWithOldVersions(t *testing.T) {
-	old := certs.Protocol{MinVersion: tls.VersionTLS10}
-	require.Contains(t, old.Config().CipherSuites, tls.TLS_RSA_WITH_AES_128_CBC_SHA)
-	for _, p := range []certs.Protocol{{}, old.Modern()} {
-		require.EqualValues(t, tls.VersionTLS12, p.Config().MinVersion)
-		for _, id := range p.Config().CipherSuites {
-			require.Regexp(t, "^TLS_ECDHE_.*(GCM|POLY1305)", tls.CipherSuiteName(id))
-		}
 	}
 }
