@@ -100,11 +100,12 @@ const compatibilityHead = `# Compatibility
 ## etcd programs
 
 The end-to-end tests install the following programs and run them without changes. A program that is not on this page may
-work too. The [etcd guide](../guides/etcd.md#differences-from-etcd) lists the differences from etcd.
+work too. The [etcd guide](etcd-api.md#differences-from-etcd) lists the differences from etcd.
 
 | Program | Connection | What is checked | Test |
 |---|---|---|---|
 | [Kubernetes 1.34.3](../guides/kubernetes.md): API server, controller-manager and scheduler | gRPC, mutual TLS | No object, watch event or leadership is lost when the master is killed. The control plane moves from etcd to Arakoon and back. | TestKubernetesSurvivesMasterKills, TestMigrationFromEtcdAndBackKeepsObjects |
+| Kubernetes 1.37.3: API server | gRPC, mutual TLS | The same as for 1.34.3, in a nightly run. Its lists use RangeStream. | TestKubernetesSurvivesMasterKills, TestMigrationFromEtcdAndBackKeepsObjects |
 | kubeadm 1.34.3 | HTTP, mutual TLS | The preflight check for an external etcd passes, and kubeadm's static pod runs Arakoon. | TestKubernetesSurvivesMasterKills, TestKubeadmsStaticPodServesAnAPIServer |
 | [Patroni 4.1.5](../guides/patroni.md) with PostgreSQL 15 | JSON, TLS, password | Bootstrap, replication and failover work. Killing the master does not demote the primary. Patroni moves from etcd to Arakoon and back. | TestPatroniFailsOverOnlyWhenPrimaryDies, TestPatroniMovesFromEtcdToArakoonAndBack |
 | etcd3gw 2.8.0 (Python, OpenStack) | JSON, plaintext | Its 23 own tests pass, as they do against etcd. | TestEtcd3gwSuitePasses |

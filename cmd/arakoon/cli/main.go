@@ -56,13 +56,13 @@ func run(functions command.Functions, args []string, in io.Reader, out, errw io.
 
 var (
 	exclusiveFlagsError = regexp.MustCompile(`^if any flags in the group .*; \[(\S+) ([^ \]]+).* were all set$`)
-	booleanFlagError    = regexp.MustCompile(`strconv\.ParseBool: .*`)
+	booleanFlagError    = regexp.MustCompile(`flag: must be true or false$`)
 )
 
 // flagErrorText returns the message of err, and rewords the most obscure ones of cobra.
 func flagErrorText(err error) string {
 	text := exclusiveFlagsError.ReplaceAllString(err.Error(), "--$1 and --$2 cannot be used together")
-	return booleanFlagError.ReplaceAllString(text, "the flag takes no value, so replace = with a space")
+	return booleanFlagError.ReplaceAllString(text, "flag: the flag takes no value, so replace = with a space")
 }
 
 // flagAdvice returns the text to append to an error about an unknown flag, or "".

@@ -77,7 +77,8 @@ func adminFor(t *testing.T, backend Backend, destination string, handshake time.
 		clients.Close()
 		s.Close()
 		peers.Close()
-		goleak.VerifyNone(t)
+		// After a request with an unread body, package http sleeps for half a second before it closes the connection.
+		goleak.VerifyNone(t, goleak.IgnoreAnyFunction("net/http.(*conn).closeWriteAndWait"))
 	})
 	return s
 }
