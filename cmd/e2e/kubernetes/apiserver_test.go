@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -88,9 +89,13 @@ func goJSON(dir string, result any, args ...string) error {
 // requireListMethod checks that the API servers have used RangeStream exactly if they are current ones.
 func requireListMethod(t *testing.T, store *harness.Operator) {
 	t.Helper()
+	const calls = `grpc_server_started_total\{[^}]*grpc_method="RangeStream`
 	streams := 0.0
 	for _, node := range store.Names() {
-		streams += store.Metric(node, `grpc_server_started_total\{[^}]*grpc_method="RangeStream`)
+		// A node exports the series only after the first call.
+		if regexp.MustCompile(calls).Match(store.AdminPage(node, "/metrics")) {
+			streams += store.Metric(node, calls)
+		}
 	}
 	t.Logf("the API servers have called RangeStream %.0f times", streams)
 	require.Equal(t, *currentAPIServer, streams > 0)
