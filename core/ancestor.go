@@ -98,21 +98,22 @@ type Recovery struct {
 	// Clone makes the new cluster independent of the old one. It then has no ancestors and knows
 	// neither the old addresses nor the old archive.
 	Clone bool
-	// Alone lets the survivor serve at once. Otherwise it waits until a majority of the former voters, or of
-	// Voters, has joined it and votes.
+	// Alone lets the survivor serve at once. Otherwise it waits until a majority of the intended voters has
+	// joined it and votes. The intended voters are those in Voters, or the former voters if that list is
+	// empty.
 	Alone bool
-	// Voters, if not empty, replaces the old membership. The new cluster then takes its members and
-	// their addresses from this list only. Member.ID and Member.Incarnation are ignored, and Member.EtcdID is
-	// kept, also for the survivor.
+	// Voters, if not empty, replaces the old membership. The new cluster then takes its members and their
+	// addresses from this list only. For every member, including the survivor, Member.ID and
+	// Member.Incarnation are ignored and Member.EtcdID is kept.
 	Voters []Member
-	// Learners lists the members that are added to Voters, and are not promoted.
+	// Learners lists further members of the new cluster, in addition to Voters. They are not promoted.
 	Learners []Member
 	// Abandoned lists further clusters that the new one replaces, although it keeps nothing of their
 	// branches. They were recovered from the old cluster or from one of its ancestors. A clone
 	// ignores them.
 	Abandoned []Incarnation
-	// HeldVersion, unless it is zero, is the protocol version of the new cluster. The version of the old state takes
-	// its place if that is higher.
+	// HeldVersion, unless it is zero, is the protocol version of the new cluster. If the old state has a higher
+	// version, that version is used instead.
 	HeldVersion byte
 }
 
@@ -291,8 +292,8 @@ func (g *Genesis) AwaitsReturn(m Membership, name string) bool {
 // parent returns the cluster from which the data of g's cluster was taken. g must have an ancestor.
 func (g *Genesis) parent() *Ancestor { return &g.Ancestors[len(g.Ancestors)-1] }
 
-// keptOnly reports whether every chosen entry that the recovery has kept is certainly part of the given branch of
-// the given cluster. The undecided entries do not count, because a serving master knows what became of them.
+// keptOnly reports whether the given branch of the given cluster certainly contains every chosen entry that the
+// recovery has kept. It ignores the undecided entries, because a serving master knows their outcome.
 func (g *Genesis) keptOnly(cluster Incarnation, br Branch) bool {
 	a := g.parent()
 	_, conflict := br.Conflict(a.Branch)

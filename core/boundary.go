@@ -115,8 +115,8 @@ func (n *Node) acceptsNoops(commit Instance) bool {
 // is sent to any peer. Otherwise the new voters could elect a master and commit updates while the
 // old master still served reads (TLogProof rule lease-goes-on).
 //
-// A faulty peer can alter the voters within an epoch, through a snapshot or the first membership
-// entry. That ends the ballot too, because this node's role may depend on a member ID that it has lost.
+// A faulty peer can alter the voters within an epoch, through a snapshot or the first membership entry. Such
+// a change also ends the ballot, because this node may have lost the member ID on which its role depends.
 func (n *Node) followMembership() {
 	n.settleSetting()
 	switch m := &n.locality.setting.Members; {

@@ -25,7 +25,8 @@ import (
 //     differ before their first barrier, and machines that were resumed with their memory and so needed no
 //     election. It works while the instances are in the log.
 //
-// A node that has neither kind of evidence stops nobody. It takes a snapshot, but keeps its store (see CannotCompare).
+// If a node has neither kind of evidence, no node is stopped. The node then installs a snapshot, but keeps its old
+// store file (see CannotCompare).
 //
 // No node can know which branch is the right one. The longer branch may be the stale one, and so may the
 // branch that has a master. A node with proof of a conflict therefore becomes obsolete, and so does every
@@ -48,9 +49,11 @@ type branch struct {
 	// conflicting is the set of peers whose branch this process has found to conflict with its own. It is
 	// empty unless the node is obsolete.
 	conflicting SeatSet
-	// listedFrom is the highest instance at which the Lineage of a peer begins, as far as this process has seen.
+	// listedFrom is the highest instance at which any peer's Lineage begins, among the lineages that this
+	// process has seen.
 	listedFrom Instance
-	// quietFrom is positive, and no committed entry from this instance on is a batch of updates.
+	// quietFrom is an instance from which the committed log contains no batch of updates. It is always
+	// positive.
 	quietFrom Instance
 }
 
@@ -85,9 +88,9 @@ func (n *Node) ConflictingPeers() (names []string) {
 }
 
 // CannotCompare reports whether a peer has chosen so many barriers after this node's last chosen entry that the
-// lineages prove nothing about that entry. Only the entries that follow it in a peer's log can end this state
-// safely, because they are sent after a comparison of the checksums. If the host installs a snapshot instead, it must
-// keep the old state.
+// lineages prove nothing about that entry. The only safe way to catch up is then to fetch the following entries from
+// a peer's log, because the peer compares checksums before it sends them. If the host installs a snapshot instead, it
+// must keep the old state.
 func (n *Node) CannotCompare() bool { return n.Branch().endsBefore(n.branch.listedFrom) }
 
 // noteLineage records where the Lineage of a peer begins.
@@ -183,9 +186,10 @@ func (n *Node) onMismatch(f Feed) {
 // stopForConflict makes this node obsolete, because two branches exist. mark is conflictID or yieldedID, and peers
 // holds the nodes that are known to have the other branch.
 //
-// A node without a vote keeps running while it lacks changes of the members, because the evidence may come
-// from a node that those changes have removed. Such a node would otherwise stop every empty node that joins.
-// A true conflict takes effect after the catch-up, or never if every node that has the changes has stopped.
+// A node without a vote keeps running while its log lacks membership changes, because the evidence may come
+// from a node that those changes have removed. The removed node could otherwise stop every empty node that
+// joins. If the conflict is real, this node stops once it has caught up. It never stops if all nodes that
+// have the changes have already stopped.
 func (n *Node) stopForConflict(mark MemberID, peers SeatSet) {
 	lacksChanges := n.identity.genesis == nil || n.learner.commit == 0 || n.lacksEpochUnknownTo(peers)
 	if n.identity.member == 0 && lacksChanges && !n.Obsolete() {
@@ -196,8 +200,8 @@ func (n *Node) stopForConflict(mark MemberID, peers SeatSet) {
 }
 
 // lacksEpochUnknownTo reports whether this node lacks the newest epoch, and none of the given peers has reported
-// that epoch. A peer that has reported it and now conflicts was rolled back. This node would otherwise wait for ever
-// for changes that no log holds.
+// that epoch. If a peer has reported that epoch and now conflicts, it was rolled back. This node must then stop
+// without catching up, because it would wait forever for changes that no log holds.
 func (n *Node) lacksEpochUnknownTo(peers SeatSet) bool {
 	for seat, p := range n.learner.peers {
 		if peers.Has(Seat(seat)) && p.epoch == n.members.newestEpoch {
@@ -209,8 +213,9 @@ func (n *Node) lacksEpochUnknownTo(peers SeatSet) bool {
 
 // onConflictNotice handles a member's report that it has stopped because of a conflict.
 //
-// A member that has missed a removal may have believed the removed node, so its report does not count. If its
-// own branch conflicts, provesConflict has already found that.
+// The report does not count if the sender has missed a removal, because its evidence may have come from the
+// removed node. If the sender's own branch conflicts with this node's, provesConflict has already detected
+// that.
 func (n *Node) onConflictNotice(env *Envelope) {
 	informed := env.Branch.Commit >= n.members.Instance || len(n.members.Retired) == 0
 	if informed && !n.hasLeft(env.From, env.FromInc) {

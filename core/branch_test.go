@@ -178,8 +178,8 @@ func TestBranch_TheRollbackOfOneDiskDoesNotMakeTheCorrectBranchYield(t *testing.
 	require.Equal(t, []string{"a", "b", "c", "d"}, c.stopped())
 }
 
-// twoMajorities returns a cluster in which d and e have replaced a and b. These two have then started from old
-// images, and have a master of their own. The nodes c, d and e are down.
+// twoMajorities returns a cluster in which d and e have replaced a and b. The nodes a and b have then started
+// from old images, and have a master of their own. The nodes c, d and e are down.
 func twoMajorities(t *testing.T) *cluster {
 	c := bootstrapped(t, "a b c")
 	rollBack := []func(){c.image(c.hosts[0]), c.image(c.hosts[1])}

@@ -20,7 +20,7 @@ type BugError struct {
 //archcheck:allow advice because the warning must survive every caller that wraps this error
 func (e *BugError) Error() string {
 	return strings.TrimSpace(fmt.Sprintf("a bug in Arakoon occurred at instance %d: %v. The disk is not the cause. "+
-		`Next: keep the store and the log of every node, and report this message (see "Internal errors" in docs/operations/recovery.md)`+"\n%s",
+		`Next: keep the store and the log of every node, and report this message (see "Internal errors" in docs/operations/repair.md)`+"\n%s",
 		e.Instance, e.Err, e.Stack))
 }
 

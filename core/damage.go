@@ -139,9 +139,9 @@ func (n *Node) lostEntries(from Instance) (lost []Unknown) {
 // onBarrier handles the barrier of ballot b, which has been chosen at instance i. It may show that no vote in a lost
 // batch matters above that instance, so that the node can report those instances as empty again (spec: Heal).
 //
-// The ballot must be higher than all ballots in the batch. Only then has its election ruled out that they choose a
-// value after the barrier. Otherwise the lost vote could be part of the quorum of an acknowledged update, and the next
-// master could overwrite that update.
+// The ballot must be higher than all ballots in the batch. Only then does its election guarantee that those ballots
+// cannot choose a value after the barrier. Otherwise the lost vote could be part of the quorum of an acknowledged
+// update, and the next master could overwrite that update.
 //
 // An election rules out only the ballots of its own epoch, and a later epoch may use lower ballots. The barrier must
 // therefore not precede the epoch of any lost vote. The batch may have held the record of that epoch too, but the log

@@ -89,11 +89,12 @@ type digestTable struct {
 	disputed [digestKinds]Instance     // newest instance with a mismatch and no majority, or 0
 	verdict  Verdict                   // overall result of the comparisons
 	reason   string                    // human-readable description of the last mismatch
-	// dissenters holds the voters whose checksums have differed since this node became unverified. It can
-	// begin with the dissenters of an earlier process or of a peer (see dispute.go).
+	// dissenters holds the voters whose checksums have differed since this node became unverified. Its
+	// initial value can come from an earlier process or from a peer (see dispute.go).
 	dissenters SeatSet
-	// adopted holds the dissenters that only a peer has reported. A mismatch that this node sees itself
-	// supersedes them, because that peer may not be the source of this copy, and they may agree with it.
+	// adopted holds the dissenters that this node knows only from a peer's report. Once this node sees a
+	// mismatch itself, it drops them. The reporting peer may not be the source of this node's copy, so those
+	// voters may in fact agree with this node.
 	adopted SeatSet
 	// copiedAt is the instance at which the store was installed or opened as an unverified copy, or 0.
 	copiedAt Instance
@@ -115,8 +116,9 @@ type keptDigest struct {
 	Digest
 	agree  SeatSet // nodes with the same checksum, including this node
 	differ []seatSum
-	// originals holds the nodes whose checksum, equal or not, did not come from an unverified copy. It
-	// always includes this node, for which Node.UnverifiedCopy decides.
+	// originals holds the nodes that have reported a checksum from a store that is not an unverified copy,
+	// whether or not the checksum matches. It always includes this node, whose own state is given by
+	// Node.UnverifiedCopy.
 	originals SeatSet
 }
 
@@ -204,9 +206,9 @@ func (n *Node) keptDigest(kind DigestKind, i Instance) *keptDigest {
 	return nil
 }
 
-// digestsToSend returns the number of recent digests of each kind in a message. An unverified node sends
-// all of them. If the nodes in dispute still agreed after a third node had copied a store, that copy is then
-// verified and can decide the dispute.
+// digestsToSend returns the number of recent digests of each kind in a message. An unverified node sends all
+// of them. The older digests may show that the nodes in dispute still agreed after a third node had copied
+// one of their stores. That copy then becomes verified, and can decide the dispute.
 func (n *Node) digestsToSend() int {
 	if version, _ := n.Version(); version >= UnverifiedCopySince && n.digests.verdict == VerdictUnverified {
 		return keptDigests

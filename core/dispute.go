@@ -2,10 +2,10 @@ package core
 
 import "slices"
 
-// A dispute is a mismatch of digests that no majority has decided (see VerdictUnverified). It must outlast the
-// contact with the voters that disagree. Otherwise a diverged node and a copy of its store would serve wrong data
-// whenever the correct node is down. A node therefore resumes its dispute after a restart, and an unverified
-// copy joins the dispute of a peer.
+// A dispute is a mismatch of digests that no majority has decided (see VerdictUnverified). It must continue even
+// if the voters that disagree become unreachable. Otherwise a diverged node and a copy of its store would serve
+// wrong data whenever the correct node is down. A node therefore resumes its dispute after a restart, and an
+// unverified copy joins the dispute of a peer.
 
 // DisputeSince is the protocol version from which a host stores the result of Node.Dissenters.
 const DisputeSince = 9
@@ -76,8 +76,8 @@ func (n *Node) beginDispute(k int, i Instance, dissenter Seat) {
 }
 
 // dissentersAgree reports whether every dissenter now has the local digest m, or has a replacement that agrees
-// with this node. A master in a dispute promotes no node, so a dissenter that has lost its disk would otherwise
-// stop the cluster for ever.
+// with this node. A replacement must count, because a master in a dispute promotes no node. A dissenter that
+// has lost its disk would otherwise stop the cluster forever.
 func (n *Node) dissentersAgree(m *keptDigest) bool {
 	return !slices.ContainsFunc(n.Dissenters(), func(v Member) bool {
 		seat := n.SeatOf(v.Name)

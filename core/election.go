@@ -121,10 +121,9 @@ func (n *Node) followerWake() Time {
 	return min(n.campaignDueAt(), n.releaseWake())
 }
 
-// campaignDueAt returns the time at which an eligible follower starts a campaign. The follower
-// waits for its election timeout, and for the expiry of any lease that it may have granted to
-// another node, and for the delays of startup.go. A former master also waits for its back-off to end, unless no other node is allowed
-// to become master.
+// campaignDueAt returns the time at which an eligible follower starts a campaign. The follower waits for its election
+// timeout, for the expiry of any lease that it may have granted to another node, and for the delays that startup.go
+// describes. A former master also waits for its back-off to end, unless no other node is allowed to become master.
 func (n *Node) campaignDueAt() Time {
 	due := max(n.election.campaignAt, n.lease.freeAt(n.identity.member), n.start.until, n.catchUp.until)
 	if !n.onlyElectable() {

@@ -67,8 +67,8 @@ type (
 		Commit         Instance
 	}
 
-	// Query carries queries for the master's LeaderTasks. Promised is like ReadIndex.Promised, and
-	// confirms only the Items of this message. It is zero before QueryPromiseSince.
+	// Query carries queries for the master's LeaderTasks. Its field Promised has the same meaning as
+	// ReadIndex.Promised, but confirms only the queries in this message. It is zero before QueryPromiseSince.
 	Query struct {
 		Origin   uint64
 		Items    []QueryItem

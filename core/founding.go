@@ -10,9 +10,9 @@ import "slices"
 // elects no master until a majority of the intended voters has stored its genesis. A disk stores only one
 // genesis, so neither a second new cluster nor the old cluster has a majority of these nodes left.
 //
-// That argument fails if the operator overrides the wait, empties a node twice, or gives a new machine the
-// name of a running node. The notices of succession.go then stop the old cluster, and meetSibling stops
-// two successors that exchange a message. Nothing stops a clone, which has no ancestor.
+// This protection fails if the operator overrides the wait, empties a node twice, or gives a new machine the
+// name of a running node. The notices that succession.go describes then stop the old cluster, and meetSibling
+// stops two successors that exchange a message. Nothing stops a clone, which has no ancestor.
 //
 // The survivor must be master in order to promote the others, but its disk is then still the only one with the data.
 // The cluster is called forming until enough of the others vote, and serves no client in that time:
@@ -25,9 +25,10 @@ import "slices"
 // serves as soon as it has a master.
 const FormingSince = 9
 
-// ServeAlone is an operator's statement that the voters for which the survivor waits are gone. It ends both waits.
-// The statement lasts until the process ends, but a wait that has ended never returns. It also overrides the rules of
-// solitary.go for good.
+// ServeAlone is an operator's statement that the voters for which the survivor waits are gone. It ends both the wait
+// before the first election and the wait of a forming cluster. The statement is forgotten when the process ends, but
+// a wait that it has ended does not begin again. It also permanently overrides the protection that solitary.go
+// describes.
 type ServeAlone struct{}
 
 func (ServeAlone) isInput() {}
@@ -79,7 +80,8 @@ func (n *Node) LacksFirstCopy() bool {
 }
 
 // MissingVotes returns the intended voters of a forming cluster that do not vote yet, and how many of them must
-// vote before the cluster serves. If needed is 0, the master only waits for the copies that still advance.
+// vote before the cluster serves. If needed is 0, the master waits only for the nodes that are still copying
+// the data.
 func (n *Node) MissingVotes() (absent []string, needed int) {
 	if !n.Forming() {
 		return nil, 0
@@ -93,20 +95,23 @@ func (n *Node) MissingVotes() (absent []string, needed int) {
 	return absent, max(0, g.intendedMajority()-voting)
 }
 
-// intendedMajority returns the size of a majority of the survivor and the voters that are to return.
+// intendedMajority returns the size of a majority of the intended voters, which are the survivor and the
+// nodes in g.Returning.
 func (g *Genesis) intendedMajority() int { return (1+len(g.Returning))/2 + 1 }
 
-// isCopying reports whether the named node has recently advanced with its copy of the data. It has as much time
-// for the last steps, which are to install the copy and to compute its digest.
+// isCopying reports whether the named node has recently made progress in copying the data. The same time limit
+// applies to the last steps, in which the node installs the copy and computes its digest.
 func (n *Node) isCopying(name string) bool {
 	seat := n.SeatOf(name)
 	advancedAt := max(n.learner.peers[seat].applicant.importedAt, n.proposer.promotions.since)
 	return n.hasApplicant(seat) && n.now < advancedAt.Add(maxApplyLag*n.cfg.LeasePeriod)
 }
 
-// endForming proposes the next step towards the service of a forming cluster, unless that must still wait.
+// endForming proposes the next membership change that a forming cluster needs before it can serve, if that
+// change is due.
 //
-// It waits for every copy that advances, because a bare majority stops if any one of its voters fails.
+// It waits for every node that is still copying the data, because a cluster with only a bare majority stops
+// if any voter fails.
 func (n *Node) endForming() {
 	absent, needed := n.MissingVotes()
 	waits := needed > 0 || slices.ContainsFunc(absent, n.isCopying)
@@ -127,9 +132,9 @@ func (n *Node) endForming() {
 	n.proposeMembers(m)
 }
 
-// absentVoter returns an intended voter that must count towards the size of the cluster although it has no disk,
-// like a voter that was absent at a bootstrap, or nil if none must. Three voters of an intended five would otherwise
-// acknowledge an update that only two of them have.
+// absentVoter returns an intended voter that must be added to the voters although it has not joined, or nil if none
+// is needed. Such a voter has no disk, like one that was absent at a bootstrap, but it raises the size of a
+// majority. Without it, three voters of an intended five could acknowledge an update that only two of them have.
 //
 // Under the locality rule, a voter in a further datacentre is never added, because every update would wait for it.
 func (n *Node) absentVoter() *Member {

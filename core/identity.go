@@ -210,7 +210,8 @@ func (n *Node) probeAll() {
 	}
 }
 
-// describeCluster returns the part of this node's Identity that concerns the members of other clusters too.
+// describeCluster returns the part of this node's Identity that is also relevant to the members of other
+// clusters.
 func (n *Node) describeCluster() *Identity {
 	return &Identity{Genesis: n.identity.genesis, Forming: n.Forming()}
 }

@@ -51,8 +51,8 @@ type peer struct {
 	// removalDueAt is the earliest time at which the peer is sent another Removal, or 0 if the peer
 	// has never been refused as a removed node.
 	removalDueAt Time
-	// calledFrom is the address of a peer through which this node may join or catch up although it knows no
-	// usable address for it, or empty. See Called.
+	// calledFrom is the address from which the peer has called this node, or empty. It lets this node join or
+	// catch up through a peer for which it knows no other usable address. See Called.
 	calledFrom  string
 	removedDisk Incarnation // the last removed disk that has called under the peer's name, or zero
 	// successor is the recovered cluster whose genesis the peer has last sent while this node had a master, or zero.
@@ -330,8 +330,9 @@ func (n *Node) onEntries(from Seat, m *Entries) {
 	n.unpark(n.acceptor.promised)
 	n.fetchMore(from)
 	if n.learner.commit > m.Commit && n.learner.commit >= n.learner.fetchThrough {
-		// Only a corrupt log has chosen entries above its commit index, so the sender cannot announce
-		// how many follow. Ask for all of them, or each poll would bring just one.
+		// Only a corrupt log has chosen entries above its commit index, so the sender cannot announce how
+		// many follow. This node therefore requests all of them, because each poll would otherwise fetch only
+		// one.
 		n.send(from, &Fetch{From: n.learner.commit + 1, Through: MaxInstance})
 	}
 }

@@ -157,9 +157,9 @@ func (n *Node) heartbeat() {
 // elected while the master of a lower ballot can still serve reads. A grant that this node made in b
 // before a restart is covered too, because a master uses one period for its whole ballot.
 //
-// b must be the promised ballot. If the period were lowered for a delayed request of a lower ballot,
-// or to this node's configured period, a restart could end the quarantine while the master still
-// serves reads (TLogProof rules grant-ignores-promise and period-lowered-early).
+// b must be the promised ballot. The period must not be lowered because of a delayed request in a lower
+// ballot, nor to this node's configured period. A restart could otherwise end the quarantine while the master
+// still serves reads (TLogProof rules grant-ignores-promise and period-lowered-early).
 func (n *Node) grantTo(b Ballot, period time.Duration) {
 	assert(b == n.acceptor.promised, "a lease is granted only in the promised ballot")
 	assert(period <= MaxLease, "no grant exceeds the longest lease period")

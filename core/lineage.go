@@ -149,8 +149,8 @@ func (br Branch) barrierConflict(other Branch) (from Instance, conflict bool) {
 	return from, from <= high && from != noInstance
 }
 
-// partedAt returns the instance of the first barrier that only one of the two branches has. known is false if there is
-// no such barrier, or if the branches may already differ in a barrier that a Lineage omits.
+// partedAt returns the instance of the first barrier that only one of the two branches has. The result known is false
+// if there is no such barrier, or if the branches may differ in an earlier barrier that a Lineage omits.
 func (br Branch) partedAt(other Branch) (barrier Instance, known bool) {
 	barrier, conflict := br.barrierConflict(other)
 	return barrier, conflict && barrier > max(br.Lineage.first(), other.Lineage.first())

@@ -119,9 +119,9 @@ func (n *Node) Awaited() (datacentres []string) {
 	return datacentres
 }
 
-// responding returns the voters that have voted for the master's oldest proposal, if that has waited for a quarter
-// of a lease period. Otherwise it returns those that have granted a lease within the last lease period. A new master
-// gives every voter that long to respond.
+// responding returns the voters that currently respond to the master. If the oldest proposal has waited for a
+// quarter of a lease period, these are the voters that have voted for it. Otherwise they are the voters that have
+// granted a lease within the last lease period. A new master gives every voter one lease period to respond.
 func (n *Node) responding() SeatSet {
 	if waiting := n.proposer.inFlight; len(waiting) > 0 && n.now >= waiting[0].proposedAt.Add(n.cfg.LeasePeriod/4) {
 		return waiting[0].votes

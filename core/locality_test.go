@@ -560,8 +560,9 @@ func TestLocality_AMasterStaysOnlyWhereItsProposalsCanBeChosen(t *testing.T) {
 	}
 }
 
-// A master that could neither fetch an entry nor get it chosen once campaigned again at once. It
-// won every time, because the lease grants to it kept the peer with the entry from campaigning.
+// This is a regression test. A master that could neither fetch an entry nor get it chosen used to campaign
+// again immediately. It won every time, because the lease grants to it kept the peer with the entry from
+// campaigning.
 func TestLocality_AMasterWhoseProposalsCannotBeChosenLetsOthersCampaign(t *testing.T) {
 	s := newSoloOf(t, twoSites(), Restored{HardState: HardState{Promised: b1}})
 	s.hear(2, &Nack{B: Ballot{1, 1}, Commit: 1})

@@ -20,8 +20,8 @@ type (
 	MemberCall struct {
 		Base    Instance
 		Request MemberRequest
-		// Ballot is the highest ballot in the responses so far. Inherited is set if the sender has named a lower
-		// one before (see decideMemberRequest).
+		// Ballot is the highest ballot in the responses so far. Inherited is set if the sender has already sent
+		// this call in a lower ballot, whose master may have executed it (see decideMemberRequest).
 		Ballot    Ballot
 		Inherited bool
 	}
@@ -53,7 +53,8 @@ const maxMemberCalls = 32
 // maxReportWait limits the delay of a refusal, which must reach etcdctl within its timeout of five seconds.
 const maxReportWait = 3 * time.Second
 
-// advanceMemberCall is like advanceMemberRequest, but works on any node. Of an Obstacle, it returns only the kind.
+// advanceMemberCall is like advanceMemberRequest, but works on any node. If the result has an Obstacle, only its
+// kind is set.
 func (n *Node) advanceMemberCall(o MemberRequest) Outcome {
 	call, _ := n.findMemberCall(o.Call)
 	switch version, _ := n.Version(); {
@@ -130,7 +131,7 @@ func (n *Node) onMemberReply(env *Envelope, m *MemberReply) {
 	}
 }
 
-// findMemberCall returns the state of a call. If it has had no response, the result is a pending one.
+// findMemberCall returns the state of a call. A call that has had no response yet is reported as pending.
 func (n *Node) findMemberCall(number uint64) (call memberCall, found bool) {
 	for _, call := range n.members.calls {
 		if call.Call == number {

@@ -100,8 +100,8 @@ func (n *Node) onChangeMembers(in ChangeMembers) {
 	n.reportOutcome(in.RequestID, n.decideMemberRequest(in.Request, inherited))
 }
 
-// decideMemberRequest is like advanceMemberRequest, but a refusal is final. inherited is true if an earlier master
-// may have received the request.
+// decideMemberRequest is like advanceMemberRequest, but a refusal is final. The argument inherited is true if an
+// earlier master may have received the request.
 //
 // That master may have proposed the change without reaching a majority, and a later one could still find and
 // choose it. This master therefore first commits a membership of its own, which voids such a proposal (see MembersValue).

@@ -16,16 +16,16 @@ type Member struct {
 	// Incarnation identifies the disk that holds the member's vote. It is zero for a learner, and
 	// for a voter that was absent at bootstrap.
 	Incarnation Incarnation
-	// Joined identifies the disk that acts as the member without a vote, or is zero. That is the disk of a learner,
-	// or the one that is about to replace a voter's. See places.go.
+	// Joined identifies a disk that acts as this member but has no vote yet, or is zero. It is either the disk of a
+	// learner, or a disk that is about to replace that of a voter. See places.go.
 	Joined     Incarnation
 	Datacentre string
 	Witness    bool
 	// Address is the member's network address, or "" if none has been recorded. This package does
 	// not interpret it.
 	Address string
-	// Former is the address that the member advertised before an operator has recorded another one. It is empty
-	// unless the member may still advertise it.
+	// Former is the member's previous address, which an operator has replaced in the membership. It is set only
+	// as long as the member may still advertise that address.
 	Former string
 	// EtcdID is the number by which etcd's API refers to the member, or 0 if that is the hash of its name.
 	EtcdID uint64

@@ -96,8 +96,9 @@ type Envelope struct {
 	// them (see its lag.go). They are 0 before protocol version 7.
 	Applied Instance
 	Lag     time.Duration
-	// HeldID is the listed ID of the member for which the sender's own log records or has retired its disk, or 0
-	// if there is none. It is also 0 before protocol version 9. See places.go.
+	// HeldID is the listed ID of the member to which the sender's disk belongs or has belonged, according to the
+	// sender's own log. It is 0 if that log does not mention the disk, and before protocol version 9. See
+	// places.go.
 	HeldID uint64
 	// QuietFrom is an instance from which the sender's log holds no update (see yield.go). It is 0 in a message with
 	// an abridged Branch, and before protocol version 9.
@@ -143,8 +144,8 @@ type (
 		AckedBy MemberID
 		// Forming is the result of Node.Forming. Like Outlives, it exists since protocol version 9.
 		Forming bool
-		// Outlives is zero, or a cluster that was created to replace the sender's, which still serves. All other
-		// fields are then zero. See yield.go.
+		// Outlives, unless it is zero, identifies a cluster that was created to replace the sender's cluster,
+		// although the sender's cluster still serves. All other fields are then zero. See yield.go.
 		Outlives Incarnation
 	}
 

@@ -14,7 +14,7 @@ import (
 //   - Any other disk replaces a lost one. With Config.JoinByAddress, it must be at the member's address.
 //
 // The master records such a disk as soon as it reports (see Member.Joined). Every node applies the rules to
-// every message, so a disk that an outdated node has let in gets no further.
+// every message, so a disk that an outdated node has accepted is still refused by the other nodes.
 //
 // The rules protect against mistakes. A node that lies about its address or its past is kept out only by TLS.
 
@@ -80,8 +80,9 @@ func (m Membership) records(name string, disk Incarnation) bool {
 
 // heldID returns the value of Envelope.HeldID for this node.
 //
-// A removed node receives no entry after its removal, which adds its disk to Membership.Retired. Its own log
-// therefore keeps the evidence for ever, although the lists of the cluster are limited.
+// The removal of a node adds its disk to Membership.Retired, and the node receives no later entry. Its own
+// log therefore shows the removal forever, even after the cluster has dropped the disk from that bounded
+// list.
 func (n *Node) heldID() uint64 {
 	name := n.NameOf(n.cfg.Self)
 	if n.members.records(name, n.cfg.Incarnation) || slices.Contains(n.members.Retired, n.cfg.Incarnation) {
@@ -90,8 +91,9 @@ func (n *Node) heldID() uint64 {
 	return 0
 }
 
-// isUnrecorded reports whether env comes from a disk that the membership does not record, and about which this
-// node can decide. It cannot if the sender knows newer voters. A node of another cluster gets no data anyway.
+// isUnrecorded reports whether env comes from a disk that the membership does not record. It returns false if
+// the sender knows newer voters, because this node's membership may then be outdated. It also returns false
+// for a node of another cluster, which gets no data anyway.
 func (n *Node) isUnrecorded(env *Envelope) bool {
 	if n.fromVoter(env) || !n.guardsPlaces() {
 		return false
@@ -101,11 +103,11 @@ func (n *Node) isUnrecorded(env *Envelope) bool {
 }
 
 // fromRemovedDisk reports whether env comes from a disk of a member that was removed, even if the name is in use
-// again. Such a disk would otherwise pass for a replacement, receive all later updates, and take the vote of its
-// successor while that one restarts.
+// again. Such a disk would otherwise be mistaken for a replacement, receive all later updates, and take the vote
+// of its successor while that one restarts.
 //
-// A member that an operator has added by name has no disk yet. Without Config.JoinByAddress it accepts any, so
-// that a machine can be added again with its old files.
+// A member that an operator has added by name has no disk yet. Without Config.JoinByAddress, any disk may act
+// as that member, so that a machine can be added again with its old files.
 func (n *Node) fromRemovedDisk(env *Envelope) bool {
 	if env.HeldID == 0 || env.Branch.Commit >= n.members.Instance || !n.isUnrecorded(env) {
 		return false
@@ -131,7 +133,8 @@ func (n *Node) fromWrongAddress(env *Envelope) bool {
 }
 
 // freshApplicant returns the report of a peer without a vote, or nil unless that report has passed the rules above
-// under the current membership. An earlier one may come from a member that has been removed and added again.
+// under the current membership. A report from before the last membership change may come from a member that has
+// been removed and added again.
 func (n *Node) freshApplicant(seat Seat) *applicant {
 	if a := &n.learner.peers[seat].applicant; n.hasApplicant(seat) && a.checkedAt == n.members.Instance {
 		return a
@@ -139,8 +142,9 @@ func (n *Node) freshApplicant(seat Seat) *applicant {
 	return nil
 }
 
-// withReportedDisk returns m with the disk that has reported under its name. For a voter, that requires its own
-// disk to be silent. A retired disk displaces no other, because only an operator may admit it again.
+// withReportedDisk returns m with Joined set to the disk that has reported under m's name. If m is a voter,
+// this happens only while the voter's own disk does not respond. A retired disk never displaces another disk,
+// because only an operator may admit it again.
 func (n *Node) withReportedDisk(m Member) Member {
 	seat := n.SeatOf(m.Name)
 	a := n.freshApplicant(seat)
@@ -155,9 +159,10 @@ func (n *Node) withReportedDisk(m Member) Member {
 	return m
 }
 
-// returningDisk returns the removed disk that an operator's request to promote the named member admits again,
-// or zero. That disk must be calling, and the member's own must be silent. A new master cannot know that yet, and
-// the promotion of the member's own disk is itself followed by an election.
+// returningDisk returns the removed disk that is admitted again when an operator promotes the named member, or
+// zero if there is none. The removed disk must be calling, and the member's own disk must not be responding. A
+// master that has just been elected cannot know the latter yet. That case is common, because promoting the
+// member's own disk causes an election.
 func (n *Node) returningDisk(name string) Incarnation {
 	if n.cfg.JoinByAddress || n.members.Find(name) == nil {
 		return Incarnation{}
@@ -173,8 +178,8 @@ func (n *Node) returningDisk(name string) Incarnation {
 	return p.removedDisk
 }
 
-// withUpdated returns a copy of m in which member replaces the voter or learner with the same name. The disk that
-// it admits is no longer retired.
+// withUpdated returns a copy of m in which member replaces the voter or learner with the same name. It also
+// removes member.Joined from the retired disks.
 func (m Membership) withUpdated(member Member) Membership {
 	if m.Voter(member.Name) != nil {
 		m.Voters = withMember(m.Voters, member)

@@ -178,8 +178,8 @@ func TestWantsToLead_WaitsLongerAfterFailedTerms(t *testing.T) {
 	require.Zero(t, s.n.election.readiness.failedBallots, "a voluntary step-down is not a failure")
 }
 
-// A preferred node whose link kept failing committed one entry in each of its ballots, and so never
-// waited any longer. The client leases restarted with each new master and never expired.
+// This is a regression test. A preferred node whose link kept failing committed one entry in each of its
+// ballots, so its back-off never grew. The client leases restarted with each new master and never expired.
 func TestWantsToLead_OnlyALastingTermEndsTheBackOff(t *testing.T) {
 	s := preferred(t)
 	s.lead()

@@ -31,7 +31,8 @@ type applicant struct {
 	// target, which is the current commit index if there is no recent report.
 	caughtUp bool
 	// imported is the highest Envelope.Imported that a node with this name has reported, and importedAt is the time
-	// of that report. A copy that fails and starts again therefore does not count as progress.
+	// of that report. Only the highest value is kept, so that a copy that fails and starts again does not count as
+	// progress.
 	imported   uint64
 	importedAt Time
 }
@@ -49,7 +50,8 @@ type promotions struct {
 	// of a large store is slow.
 	freezes int
 	poll    poll
-	// begun is the last request by name whose first attempt has reached this master.
+	// begun is the latest membership request that names its node, and whose first attempt has reached this
+	// master.
 	begun MemberRequest
 }
 
@@ -78,7 +80,8 @@ func (n *Node) addressChanged() bool {
 }
 
 // withAdvertised returns m with the address that it advertises, if any. A member that still advertises its former
-// address does not undo an operator's update, because its flags are usually changed later or never.
+// address does not undo an operator's update, because operators usually change the member's flags later, or
+// never.
 func (c *Config) withAdvertised(m Member, address string) Member {
 	if address != "" && !c.sameEndpoint(address, m.Former) {
 		m.Address = address

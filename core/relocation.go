@@ -32,9 +32,10 @@ func (n *Node) Relocated() bool {
 	return differs
 }
 
-// noteMemberCalling lets a relocated node catch up from a member whose log has the configured address for this
-// node's disk. An operator has then recorded that address while the node was down. The caller does not belong to the
-// original of a copy, because the original does not list the copy's address.
+// noteMemberCalling lets a relocated node catch up from a calling member whose log records this node's disk at its
+// configured address. This means that an operator has recorded the new address while the node was down. If this node
+// were a copy, the caller could not belong to the original cluster, because the original does not list the copy's
+// address.
 func (n *Node) noteMemberCalling(c Called) {
 	if n.Relocated() {
 		n.learner.peers[n.ensureSeat(c.Name)].calledFrom = c.Address

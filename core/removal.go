@@ -5,11 +5,11 @@ import (
 	"time"
 )
 
-// This file ends the authority of a node that an operator has removed. Such a node still has its
-// certificate and knows the IDs of the cluster and of its disks, and it may still be listed in
-// configuration files. Every node therefore checks each message against its own membership, which
-// also covers the connections that were open before the removal. A disk that places.go does not admit
-// is refused in the same way. Both kinds of sender are called outsiders.
+// This file ends the authority of a node that an operator has removed. Such a node still has its certificate
+// and knows the IDs of the cluster and of its disks, and it may still be listed in configuration files. Every
+// node therefore checks each message against its own membership, which also covers the connections that were
+// open before the removal. A disk that the rules in places.go do not admit is refused in the same way. Both
+// kinds of sender are called outsiders.
 //
 // A host must not close those connections instead. This node's membership may be outdated, and a
 // node that was removed and added again may be the only one from which it can catch up.
@@ -192,8 +192,9 @@ func (n *Node) WasRemoved() bool {
 	return n.NotifiedOfRemoval() || n.members.WasRemoved(n.NameOf(n.cfg.Self))
 }
 
-// NotifiedOfRemoval is like WasRemoved, but ignores this node's own log. That log also shows a removal while a node
-// that was added again replays it, and before the remaining voters know that the removal is chosen.
+// NotifiedOfRemoval is like WasRemoved, but ignores this node's own log. That log can mislead in two cases. A node
+// that was added again replays its old removal, and a removal appears in the log before the remaining voters know
+// that it is chosen.
 func (n *Node) NotifiedOfRemoval() bool { return n.hasNotice() && !n.members.removal.misplaced }
 
 // Misplaced reports whether a peer refuses this node because of its address, and it has received no data since.
@@ -204,15 +205,17 @@ func (n *Node) hasNotice() bool {
 	return notice.received && notice.commit == n.learner.commit && !n.learner.installing
 }
 
-// maxRemovalGrace limits the time between the notice of a removal and RemovedForGood. That time lets a call with
-// which the node has removed itself return.
+// maxRemovalGrace limits the time between the notice of a removal and RemovedForGood. If the node has removed
+// itself, this delay lets it respond to the request before it exits.
 const maxRemovalGrace = 2 * time.Second
 
 // RemovedForGood reports whether this node's disk has been removed, so that its process may exit.
 //
-// A node whose log has never recorded its disk keeps running. It may be a new member with a reused name, which only
-// an outdated peer refuses. A log from before protocol version 9 cannot show this. A node that has started empty is then
-// taken for a new member until a master has responded to it, because any outdated node may have given it that log.
+// A node whose log has never recorded its disk keeps running. It may be a new member with a reused name, and the
+// refusal may come from an outdated peer.
+//
+// A log from before protocol version 9 does not record disks. With such a log, a node that has started empty counts as
+// a new member until a master has responded to it, because it may have copied the log from an outdated node.
 func (n *Node) RemovedForGood() bool {
 	isNew := n.identity.startedEmpty && n.lease.seenMasterUntil == 0
 	wasMember := n.members.heldID != 0 || n.identity.genesis != nil && !n.guardsPlaces() && !isNew

@@ -142,8 +142,8 @@ func (n *Node) whyCannotReserve(m Membership, r Member) *Obstacle {
 	return nil
 }
 
-// removeListed is like remove, but waits for a vote that may allow the removal. The caller sees a learner with
-// WantsVote listed as a voter, and may therefore remove its predecessor at once.
+// removeListed is like remove, but waits for a vote that may allow the removal. etcd's API lists a learner
+// with WantsVote as a voter, so a caller may remove the old member before the new one really votes.
 func (n *Node) removeListed(o MemberRequest, member Member) Outcome {
 	o.Node.Name = member.Label()
 	outcome := n.remove(o)
@@ -153,8 +153,9 @@ func (n *Node) removeListed(o MemberRequest, member Member) Outcome {
 	return outcome
 }
 
-// promoteNow promotes a learner that has caught up. Unlike a request by name, it records no intention. A caller
-// that gives up while the digests are being compared can therefore start again, as it would with etcd.
+// promoteNow promotes a learner that has caught up. Unlike a request that names its node, it does not record
+// the pending promotion in the membership. A caller that gives up while the digests are being compared can
+// therefore start again, as it would with etcd.
 func (n *Node) promoteNow(member Member) Outcome {
 	switch name := member.Name; {
 	case n.members.Voter(name) != nil:
@@ -202,8 +203,8 @@ func (n *Node) move(member Member, address string) Outcome {
 	}
 }
 
-// advertisedBy returns the address that a member advertises. That of a disk which replaces a voter's is recorded only
-// together with its vote, so the membership may not have it.
+// advertisedBy returns the address that a member advertises. The membership may lack that address, because the
+// address of a replacement disk is recorded only when that disk gets its vote.
 func (n *Node) advertisedBy(member Member) string {
 	seat := n.SeatOf(member.Name)
 	if a := &n.learner.peers[seat].applicant; n.hasApplicant(seat) && a.disk == member.Joined {
@@ -240,9 +241,9 @@ func (n *Node) noteArrival(env *Envelope) {
 // node could otherwise take the place of its successor and become a voter, and the cluster would lose that voter
 // when the operator emptied the disk.
 //
-// A new disk may already have the genesis, and entries too, from a peer that lists it or has missed the removal of
-// its name. From protocol version 9, the checks above tell such a disk from a removed one, however old its log is. They
-// miss only a learner that was removed under an earlier version. Refusing every old log instead would keep a new
+// A new disk may already have the genesis, and entries too, from a peer that lists it or has missed the removal of its
+// name. From protocol version 9, the checks above distinguish such a disk from a removed one, however old its log is.
+// They miss only a learner that was removed under an earlier version. Refusing every old log instead would keep a new
 // member out for ever.
 func (n *Node) isNewDisk(env *Envelope) bool {
 	if env.HeldID != 0 || slices.Contains(n.members.Retired, env.FromInc) {

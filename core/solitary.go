@@ -33,7 +33,7 @@ const callMemory = 3 * time.Second
 // Solitude is the durable state of a node that lists only itself. The host stores it (see Restored.Solitude).
 type Solitude uint8
 
-// The states of such a node. Each can change only to a later one.
+// These are the values of Solitude. A node can move only to a later value.
 const (
 	SolitudeUndisturbed Solitude = iota
 	SolitudeStopped              // the real cluster has called after the bootstrap, so the node serves nothing
@@ -65,11 +65,12 @@ func (n *Node) onCalled(c Called) {
 	}
 }
 
-// onCalledWithoutVote keeps the node from bootstrapping. If the caller's cluster is its own, the node joins through
-// the caller. Any other caller may have reached a reused address, and has an effect only while it keeps calling.
+// onCalledWithoutVote keeps the node from bootstrapping. If the caller belongs to this node's cluster, the node
+// joins through the caller. Any other caller may have reached a reused address, and has an effect only while it
+// keeps calling.
 func (n *Node) onCalledWithoutVote(c Called, ownCluster bool) {
 	s := &n.solitary
-	// The host logs each change of the caller, so several callers must not take turns.
+	// The host logs each change of the caller, so alternating between several callers would flood the log.
 	if s.caller == "" || s.caller == c.Name || n.now >= s.calledAt.Add(callMemory) {
 		s.caller = c.Name
 		s.calledAt = n.now
@@ -100,7 +101,7 @@ func (n *Node) FoundedAlone() bool {
 	return founder && n.listsOnlyItself() && n.solitary.state != SolitudeConfirmed
 }
 
-// neverGrew reports whether the cluster has never had a second voter, and has no other member now.
+// neverGrew reports whether this node has always been the only voter, and is now the only member.
 func (n *Node) neverGrew() bool {
 	return n.members.LastID == 1 && len(n.members.Learners) == 0
 }
@@ -108,12 +109,12 @@ func (n *Node) neverGrew() bool {
 // Solitude returns the state that the host must store whenever it changes.
 func (n *Node) Solitude() Solitude { return n.solitary.state }
 
-// StoppedByCall reports whether this node serves nothing, because the cluster to which an earlier disk
-// belonged has called it.
+// StoppedByCall reports whether this node has stopped serving because of a call from the cluster that its
+// previous disk belonged to.
 func (n *Node) StoppedByCall() bool { return n.solitary.state == SolitudeStopped && n.FoundedAlone() }
 
-// Listening reports whether calls, or the wait for them, keep this node from bootstrapping. caller is a node
-// that has called recently, or empty.
+// Listening reports whether this node is delaying its bootstrap, either because it has been called or because
+// it is still listening for calls. The result caller names a node that has called recently, or is empty.
 func (n *Node) Listening() (listening bool, caller string) {
 	s := &n.solitary
 	return n.blank() && n.now < s.listenUntil && s.state != SolitudeConfirmed, s.caller

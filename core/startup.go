@@ -20,12 +20,13 @@ type startWait struct {
 	replies SeatSet // peers that have responded to this process, with any disk
 }
 
-// startCatchUp delays the campaigns of a voter that has started, until it has the entries that the responses to
-// its probes have reported as chosen (spec: TLogStartup). Meanwhile it also ignores any candidate that lacks them.
+// startCatchUp delays the campaigns of a voter that has just started (spec: TLogStartup). The responses to its
+// probes report which entries are chosen, and the voter waits until it has those entries. Meanwhile it also
+// ignores any candidate that lacks them.
 //
 // A majority that was rolled back would otherwise race with the voter that still has the lost updates. If that
-// voter is distant, they elect a master before its Behind arrives, and choose other values for those instances.
-// A single rolled-back voter could do the same together with a voter that lags.
+// voter is far away, the others could elect a master before its Behind message arrives, and choose other values
+// for those instances. A single rolled-back voter could do the same together with a voter that lags.
 //
 // The delay ends after one lease period without a new entry, because the peer may have failed since. It never
 // applies to a leadership transfer, for which the master has already checked that this node is up to date.
@@ -42,8 +43,9 @@ func (n *Node) noteStartCommit(env *Envelope) {
 	}
 }
 
-// delaysCampaign reports whether startCatchUp delays a campaign that begins at instance first. The node asks for
-// the entries only now, because a master would have sent them, or chosen the best source for a snapshot.
+// delaysCampaign reports whether startCatchUp delays a campaign that begins at instance first. The node does not
+// request the entries earlier, because a master, if there were one, would send them or select the best source
+// for a snapshot.
 func (n *Node) delaysCampaign(first Instance) bool {
 	c := &n.catchUp
 	if c.through == 0 || first > c.through {

@@ -37,7 +37,7 @@ func TestStart_AVoterWaitsForEveryVoterOrOneLeasePeriod(t *testing.T) {
 }
 
 // rolledBackBeside returns a cluster in which the master and another voter have lost five updates and have just
-// started. The third voter has those updates, and each of its messages takes oneWay.
+// started. The third voter has those updates, and each of its messages is delayed by the argument oneWay.
 func rolledBackBeside(t *testing.T, seed uint64, oneWay time.Duration) (c *cluster, untouched *host) {
 	c = newCluster(t, 3)
 	for k, h := range c.hosts {

@@ -19,8 +19,9 @@ type ballotBump struct {
 // permanently leaves its ballot, catches up as a follower, and only then campaigns again.
 //
 // If the peer fails to deliver the entries, the master stays if it recovered those instances during its
-// election and can still get them chosen in this ballot. If it cannot get them chosen, it backs off. Otherwise
-// it would win and leave one ballot after another, and its leases would keep that peer from being elected.
+// election and can still get them chosen in this ballot. If it cannot get them chosen, it backs off. Without
+// the back-off, it would win and abandon one ballot after another, and its leases would keep that peer from
+// being elected.
 func (n *Node) onHigherCommit(from Seat, commit Instance) {
 	n.notePeerCommit(from, commit)
 	if n.withholdsEntries(from) && commit < n.proposer.barrier {

@@ -6,9 +6,10 @@ import (
 	"slices"
 )
 
-// This file stops the members of a cluster that has been replaced by a recovered one (see
-// ancestor.go), or that must be replaced because it has two branches (see branch.go). The documents for
-// operators call this fencing. Here such a node is called obsolete, because the fence belongs to forwarding.
+// This file stops the members of a cluster that has been replaced by a recovered one (see ancestor.go), or
+// that must be replaced because it has two branches (see branch.go). The documents for operators call this
+// fencing. Here such a node is called obsolete, because this code uses the word "fence" for a mechanism of
+// forwarding.
 //
 //	old member                              member of the successor
 //	any message, with the old cluster ---->
@@ -16,8 +17,9 @@ import (
 //	becomes obsolete, durably
 //	Obsolete, to every old member that it reaches and to the successor
 //
-// That is the whole rule once the successor may have acknowledged an update. Until then the recovery may be a
-// mistake, so it fences only old members that have no master, and these inform no other (see yield.go).
+// This rule applies without exception once the successor may have acknowledged an update. Until then the
+// recovery may be a mistake. The successor therefore stops only old members that have no master, and those
+// members do not pass the notice on (see yield.go).
 //
 // An obsolete node never votes, leads or sends data again. Node.Step ignores most of its inputs, and the
 // host drops its other messages (see SentWhenObsolete). The host compares its log with the recovery point,
@@ -63,7 +65,8 @@ const (
 	conflictID MemberID = math.MaxUint32
 	// replacedID marks a node that has stopped because a recovered cluster has replaced its own.
 	replacedID = conflictID - 1
-	// fencedID is like replacedID while the recovered cluster is not known to have any update.
+	// fencedID is used instead of replacedID as long as the recovered cluster is not known to have any
+	// update.
 	fencedID = conflictID - 2
 	// yieldedID marks a node whose history has given way to another one.
 	yieldedID = conflictID - 3
@@ -226,8 +229,8 @@ func (n *Node) noteUnmergedNode(e UnmergedNode) {
 	}
 }
 
-// becomeObsolete permanently ends this node's participation in its cluster. The first mark stays, except
-// that replacedID can follow fencedID. A master gives up its lease in the same Step.
+// becomeObsolete permanently ends this node's participation in its cluster. A later call does not change the
+// mark, except that replacedID can replace fencedID. A master gives up its lease in the same Step.
 func (n *Node) becomeObsolete(mark MemberID) {
 	assert(mark.MarksObsolete(), "the mark of an obsolete node voids every member ID")
 	confirms := n.FencedProvisionally() && mark == replacedID

@@ -16,10 +16,10 @@ import (
 // a KindVersion entry has been chosen. The features of a version enter the log only after that
 // entry, so every node can read every entry. The cluster version can never be lowered.
 //
-// An operator keeps the way back to the previous release open by holding the cluster version (see
-// Config.HeldVersion). A node that holds it uses its connections like any other, but marks its messages,
-// and is then counted as if it supported only the previous version. Whatever a node stores must
-// therefore depend on the cluster version, and never on the version of a message.
+// An operator can hold the cluster version, so that a downgrade to the previous release remains possible (see
+// Config.HeldVersion). A node with that option still sends messages in the newest version, but sets
+// Envelope.Holds. The master then treats it as if it supported only the previous version. Whatever a node
+// stores must therefore depend on the cluster version, and never on the version of a message.
 //
 // To introduce a version, add it to this list, and extend the functions that return the lowest
 // version for a value, a record, a message or an update: Value.MinVersion, Record.MinVersion,
@@ -137,15 +137,16 @@ func (n *Node) Batch(stamp WallTime, updates [][]byte) Value {
 	return StampedBatch(stamp, updates)
 }
 
-// peerVersion records the highest protocol version to which the most recent message from a peer has consented.
+// peerVersion records the highest protocol version that a peer accepts, according to its most recent message.
 type peerVersion struct {
 	version byte
 	seenAt  Time // arrival time of the most recent message
 }
 
-// noteVersion records that the sender accepts the protocol version of its message, unless it holds the previous one.
-// Only messages addressed to this node's incarnation count. Otherwise an unrelated node could cause the
-// cluster version to be raised, which would lock out a voter that runs an older binary.
+// noteVersion records that the sender accepts the protocol version of its message, or only the previous version if
+// the message has Envelope.Holds set. Only messages addressed to this node's incarnation count. Otherwise an
+// unrelated node could cause the cluster version to be raised, which would lock out a voter that runs an older
+// binary.
 func (n *Node) noteVersion(env *Envelope) {
 	if env.ToInc != n.cfg.Incarnation {
 		return

@@ -16,7 +16,8 @@ type Window struct {
 	Sum uint32
 }
 
-// A Window covers at most MaxWindowLen values, and ends with the first one that makes it exceed MaxWindowBytes.
+// A Window covers at most MaxWindowLen values, and ends with the first value that brings their total size above
+// MaxWindowBytes.
 const (
 	MaxWindowLen   = 2*DefaultAlpha + maxWaivers // see Genesis.ChangeDelay
 	MaxWindowBytes = MaxFlightBytes * 3 / 2      // see Node.maxUndecidedBytes
@@ -45,7 +46,8 @@ func (n *Node) window(last Instance, maxLen uint8, maxBytes int) (w Window) {
 	return w
 }
 
-// windowLike returns this node's counterpart of the Window in env, as far as the checksums are in memory.
+// windowLike returns this node's own Window for the instances that the Window in env covers. The result is
+// shorter if some checksums are no longer in memory.
 func (n *Node) windowLike(env *Envelope) Window {
 	return n.window(env.Branch.Commit, env.Window.Len, math.MaxInt)
 }

@@ -13,15 +13,17 @@ import (
 // choose which updates to give up. A history without such updates has nothing to lose, so its nodes yield. Otherwise
 // one machine with an old disk, or one mistaken recovery, would stop a healthy cluster.
 //
-// Each node speaks only for its own log. An acknowledged update is in the logs of a majority, and those nodes never
-// yield. A node that has yielded keeps its files, and neither sends nor receives any message again. It therefore
-// cannot stop the other history later, at a moment when that one has no master.
+// Each node decides on the basis of its own log only. An acknowledged update is in the logs of a majority, and
+// those nodes never yield. A node that has yielded keeps its files, and neither sends nor receives any message
+// again. It therefore cannot stop the other history later, at a moment when that one has no master.
 
 // A claim is the reason why the history of one node should continue.
 type claim struct {
-	// updates is set if the node holds an update that may have been acknowledged and that the other history may lack.
+	// The field updates is set if the node holds an update that may have been acknowledged, and that the other
+	// history may lack.
 	updates bool
-	// rank decides between two histories without such updates. It is comparable only within one meeting.
+	// rank decides between two histories without such updates. Only the ranks of two claims that were
+	// computed for the same encounter can be compared.
 	rank Instance
 }
 
@@ -29,8 +31,9 @@ func (c claim) outranks(other claim) bool {
 	return !other.updates && (c.updates || c.rank > other.rank)
 }
 
-// yieldsTo is also true for two equal claims without updates. A notice would stop the other nodes of the same history,
-// which may hold an update that this one has yet to receive (TLA+ model TLogHistories/bug-tie-stops).
+// yieldsTo is also true for two equal claims without updates. If this node sent a notice instead of yielding, it would
+// stop the other nodes of its own history, and they may hold an update that it has not received yet (TLA+ model
+// TLogHistories/bug-tie-stops).
 func (c claim) yieldsTo(other claim) bool { return !c.updates && !c.outranks(other) }
 
 // Yielded reports whether this node is obsolete because another history continues instead of its own, which had
@@ -41,8 +44,8 @@ func (n *Node) Yielded() bool { return n.acceptor.voidID == yieldedID }
 // update. The other members of this node's cluster may then still serve.
 func (n *Node) FencedProvisionally() bool { return n.acceptor.voidID == fencedID }
 
-// AheadOfSuccessor reports whether a recovery from this provisionally fenced node would keep all that its successor
-// is known to hold, and further updates.
+// AheadOfSuccessor reports whether this provisionally fenced node holds everything that its successor is known to
+// hold, and further updates. A recovery from this node would then keep more data.
 func (n *Node) AheadOfSuccessor() bool {
 	g := n.succession.genesis
 	return n.FencedProvisionally() && g != nil && n.Notice().HasExtraUpdates && g.keptOnly(n.dataCluster(), n.Branch())
@@ -79,16 +82,17 @@ func (e *Envelope) mayHoldUpdateFrom(i Instance) bool {
 // branchClaims returns the claims of this node and of the sender, whose branch conflicts with this node's. Of two
 // branches without updates, the one with the newer voters continues.
 //
-// Both may have updates if the message does not show where they have parted, or if its sender has already stopped for
-// a conflict. A sender that refuses this node as removed will continue in any case, so it is never outranked.
+// Both branches are assumed to have updates if the message does not show where they diverged, or if its sender has
+// already stopped because of a conflict. A sender that refuses this node as removed continues in any case, so its
+// claim always wins.
 func (n *Node) branchClaims(env *Envelope) (own, theirs claim) {
 	barrier, known := n.Branch().partedAt(env.Branch)
 	if !known || env.Msg.Kind() == KindObsolete {
 		return claim{updates: true}, claim{updates: true}
 	}
 	claimOf := func(e *Envelope) claim {
-		// The master that chose the barrier has first chosen the entries that it had recovered, for no client. The
-		// other branch may have acknowledged different values in those instances.
+		// Before its barrier, the master chose the entries that it had recovered, and acknowledged them to no
+		// client. The other branch may have acknowledged different values in those instances.
 		since := barrier
 		if _, hasBarrier := e.Branch.Lineage.tagAt(barrier); !hasBarrier {
 			since -= min(since-1, n.identity.genesis.ChangeDelay())
@@ -108,8 +112,9 @@ func (n *Node) isSibling(g *Genesis) bool {
 
 // siblingClaim returns the claim of the sender of an Identity against the sibling with the genesis other.
 //
-// A cluster that has not served claims nothing, even if its recovery has kept more. The operator has given those
-// updates up with the first recovery, and a mistaken second one must not stop the cluster that serves.
+// A cluster that has never served has no claim to continue, even if its recovery has kept more updates. The
+// operator gave those updates up with the first recovery, and a mistaken second recovery must not stop the
+// cluster that serves.
 func siblingClaim(env *Envelope, other *Genesis) claim {
 	m := env.Msg.(*Identity)
 	updates := env.mayHoldUpdateFrom(m.Genesis.Start + 1)
@@ -131,8 +136,8 @@ func (n *Node) keptLessThan(sibling *Genesis) bool {
 	return isSurvivor && sibling.keptAllOf(own) && sibling.parent().Through > own.parent().Through
 }
 
-// meetSibling compares this node's cluster with a sibling. Unless one has kept less, two siblings that have not served
-// leave each other alone, because only one of them can gain a majority.
+// meetSibling compares this node's cluster with a sibling. If neither has served yet, both keep running, because only
+// one of them can gain a majority. The exception is a survivor whose recovery has kept less data (see keptLessThan).
 //
 // If both must stop, the node responds with its own genesis, which stops the sibling too. It repeats that for each
 // response to its probes, but only for the sibling that has stopped it. The operator may keep that sibling's branch,
@@ -169,8 +174,9 @@ func (n *Node) meetSibling(env *Envelope, m *Identity) {
 // A successor without updates does not fence a node that has a master, because the recovery was then a mistake.
 // Entries that the recovery has kept count as updates if a serving master lacks them, as it does after a rollback.
 //
-// The master of a forming cluster does not count, because it serves nobody and so cannot outlive the successor. A founder
-// that returns after it was given up would otherwise keep waiting for the voters that wait for it.
+// The master of a forming cluster does not count, because it serves no client and so never makes the successor yield.
+// Otherwise a founder that returns after an operator has given it up would wait for its voters, while those voters wait
+// for it in the successor.
 func (n *Node) meetSuccessor(env *Envelope, g *Genesis) {
 	serves := n.now < n.LeaseEnd()
 	switch {

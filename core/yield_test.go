@@ -43,8 +43,8 @@ func (c *cluster) survivesRestarts() {
 	c.update()
 }
 
-// grownAndRolledBack returns a cluster that has grown from a to three voters. Node a has then returned to a disk from
-// the time when it was alone, and has elected itself while it is cut off.
+// grownAndRolledBack returns a cluster that has grown from the single voter a to three voters. Node a has then
+// returned to a disk from the time when it was alone, and has elected itself while it is cut off.
 func grownAndRolledBack(t *testing.T, updates int) *cluster {
 	c := bootstrapped(t, "a")
 	c.update()

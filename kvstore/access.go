@@ -129,9 +129,9 @@ func (a mvccAccess) lease(id int64) mvcc.Lease {
 // checkUse checks that the user may attach a key to l or keep l alive. Otherwise any user could put
 // a key on the lease of another user's lock, and keep that lock alive after its holder has gone.
 //
-// The owner needs write access to only one of the keys. It therefore keeps its lease if an admin
-// attaches a key, but loses it together with the role on its own keys. A lease without an owner
-// treats every user like its owner. etcd has no owners, so its users always need write access to all keys.
+// The owner needs write access to only one of the keys. It therefore keeps its lease if an admin attaches a
+// key, but loses it together with the role on its own keys. If a lease has no owner, the rule for the owner
+// applies to every user. etcd has no owners, so its users always need write access to all keys.
 func (a mvccAccess) checkUse(l mvcc.Lease) error {
 	switch {
 	case l.Keys > 0 && a.policy.AddedThroughEtcd(a.user):

@@ -60,12 +60,13 @@ func (s *Store) Apply(t core.Transition, wanted bool) ([]any, error) {
 	return results, nil
 }
 
-// minMemtableShare is the divisor that determines the share of the store file (one sixteenth) to which the
-// memtables of a large store grow.
+// minMemtableShare determines how far the memtables of a large store grow: to the size of the store file
+// divided by this number.
 const minMemtableShare = 16
 
-// mediumStoreMemtables is the number of memtables beyond which each must have twice that share. Dividing the
-// interval further saves little memory, so it must also cost little.
+// mediumStoreMemtables is the number of memtables per interval above which each memtable must reach twice the
+// share that minMemtableShare gives. More memtables save little memory, so they are used only if their
+// checkpoints are cheap.
 const mediumStoreMemtables = 3
 
 // memtablesPerPoint returns the current number of memtables between two freeze points.

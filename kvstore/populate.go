@@ -18,9 +18,10 @@ const (
 	populateOverhead        = 256
 )
 
-// Populate enables the MVCC store and fills it with the key space that save passes to its argument, in
-// the order of mvcc.Save. The result counts as the state after instance 1, reached at the given time,
-// which may be zero. Its revision is slightly above that of the key space, and has no history. policy may be nil.
+// Populate enables the MVCC store and fills it with a key space. The function save must pass that key space to
+// its callback, in the order of mvcc.Save. The result counts as the state after instance 1, reached at the given
+// time, which may be zero. Its revision is slightly above that of the key space, and has no history. policy may
+// be nil.
 //
 // The store must be new and bound, and must be opened again before a node uses it. Keys and leases pass
 // the checks of mvcc.Restore, so save need not be trusted. After an error, the caller must discard the

@@ -19,7 +19,8 @@ import (
 //  2. NAME is renamed to NAME.damaged-N.
 //  3. NAME.new is renamed to NAME.
 //
-// The caller of Import can have an intact file kept in the same way, under a label of its choice.
+// The caller of Import can request that an intact file is kept in the same way, and chooses the label for its
+// name.
 //
 // After a crash, Open performs the last step if NAME is missing, and otherwise discards NAME.new.
 const (

@@ -51,8 +51,9 @@ type Options struct {
 	// checkpoints are split across. Each memtable is written in its own local checkpoint. A higher
 	// value saves memory and does not affect digests. Zero means 1.
 	MemtablesPerPoint uint64
-	// SmallStoreMemtables is a higher number of memtables for a small store, whose checkpoints have few leaves
-	// to rewrite. As the store file grows, the number falls to MemtablesPerPoint. Zero has no effect.
+	// SmallStoreMemtables replaces MemtablesPerPoint while the store is small. It can be higher, because the
+	// checkpoints of a small store have few leaves to rewrite. As the store file grows, the number falls to
+	// MemtablesPerPoint. Zero has no effect.
 	SmallStoreMemtables uint64
 	// VacuumPages is the threshold for shrinking the file. Normally, the file shrinks when more
 	// than this many pages, and more than a quarter of the file, are free (see

@@ -4,7 +4,7 @@ labels: [bug]
 body:
   - type: markdown
     attributes:
-      value: The section "Differences from etcd" of `docs/guides/etcd.md` lists the known differences.
+      value: The section "Differences from etcd" of `docs/reference/etcd-api.md` lists the known differences.
   - type: input
     id: client
     attributes:

@@ -31,9 +31,11 @@ const (
 	maxConnCalls = 8192
 )
 
-// ConnCalls returns a limit for one connection. For ShortCall, it is the limit on all calls. It lies within the share
-// of a client that is alone, whose further calls then wait in its own library. For the other kinds, it is the number
-// of calls other than short ones at which a new call of that kind must be refused.
+// ConnCalls returns the number of calls on one connection at which a new call of the given kind exceeds its limit.
+//
+// For ShortCall, all calls count. This limit is below the share that the node grants to its only client, so the
+// further calls of such a client wait in its own library. For the other kinds, only the calls that are not short
+// count, and a new call must be refused at the limit.
 func (c *Controller) ConnCalls(kind CallKind) int64 {
 	n := min(max(c.pools[openEndedCalls].capacity*3/4, minConnCalls), maxConnCalls)
 	switch kind {

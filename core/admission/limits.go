@@ -10,9 +10,11 @@ type Resource uint8
 const (
 	// Watchers counts watchers, weighted by their size. Nothing waits for it.
 	Watchers Resource = iota
-	// OpenEndedCalls counts the calls of kind OpenEndedCall, which also hold Streams. Nothing waits for it.
+	// OpenEndedCalls counts the calls of kind OpenEndedCall, each of which also holds one of the Streams. A
+	// caller never waits for this resource.
 	OpenEndedCalls
-	// QueuedCalls counts the calls that wait for Streams. Nothing waits for it, so it bounds that queue.
+	// QueuedCalls counts the calls that wait for Streams. A caller never waits for this resource, so its
+	// capacity limits the length of the queue for Streams.
 	QueuedCalls
 	// Streams counts the calls that are being served on multiplexed connections.
 	Streams
@@ -33,7 +35,7 @@ const (
 	// InputPeriod whatever their holders do, so it may be acquired out of order.
 	Input
 	// Windows is the memory, in bytes, for input that flow control lets a client send before its requests
-	// have been admitted. Nothing waits for it, so it may be acquired out of order.
+	// have been admitted. A caller never waits for this resource, so it may be acquired out of order.
 	Windows
 )
 

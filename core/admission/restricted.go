@@ -27,8 +27,8 @@ const (
 	restrictedClient = "callers without a role"
 	// restrictedDivisor determines the fraction of a pool at which a class of these callers gets no further claim.
 	restrictedDivisor = 16
-	// restrictedQueueDivisor takes its place for QueuedCalls. A client's callers all log in at the same moment, and
-	// have no role until the first of them has succeeded.
+	// restrictedQueueDivisor replaces restrictedDivisor for QueuedCalls. That queue needs a larger share, because
+	// all callers of a client log in at the same moment, and have no role until the first login has succeeded.
 	restrictedQueueDivisor = 4
 	// restrictedStreams is the number of streams of one address, in addition to the allowances of its connections.
 	restrictedStreams = 16
@@ -88,7 +88,8 @@ func (p *pool) overRestrictedShare(conn *Conn) Skip {
 	}
 }
 
-// classShare returns the amount at which a class of callers without a role gets no further claim.
+// classShare returns how much of the pool one class of callers without a role may hold before its claims are
+// refused.
 func (p *pool) classShare() int64 {
 	if p.id == queuedCalls {
 		return p.capacity / restrictedQueueDivisor

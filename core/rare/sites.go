@@ -77,8 +77,9 @@ type Description struct {
 // IsPath reports whether the site is a path, and not a limit.
 func (d Description) IsPath() bool { return d.Values == nil }
 
-// Replicated lists the limits that change the stored state. Every store that executes the log of a cluster
-// needs their values, including the stores of checks. Each of them therefore has only one tiny value.
+// Replicated lists the limits that change the stored state. Every store that executes a cluster's log must
+// use the same values, including the stores that the simulator's checks create. Each of them therefore has
+// only one tiny value.
 var Replicated = []Site{HistoryRun, RewrittenBytes}
 
 // Throttles lists the limits that slow a recovery down in proportion to its size. The code must tolerate a change of

@@ -57,7 +57,8 @@ func Command(format string, args ...any) Step {
 	return Step{form, form}
 }
 
-// Either returns a step that is file for a node with a configuration file, and flags for a node with etcd's flags.
+// Either combines two steps. The result has the form of the argument file for a node with a configuration file,
+// and the form of the argument flags for a node with etcd's flags.
 func Either(file, flags Step) Step { return Step{File: file.File, Flags: flags.Flags} }
 
 // For returns the form for a node that was started with etcd's flags, or else with a configuration file.
@@ -97,7 +98,7 @@ func (m Message) String() string { return m.For(false) }
 // MarshalText returns the same text as String, so that any logger can print a message.
 func (m Message) MarshalText() ([]byte, error) { return []byte(m.String()), nil }
 
-// After returns m with a prefix before its problem.
+// After returns a copy of m whose Problem begins with prefix.
 func (m Message) After(prefix string) Message { return Message{prefix + m.Problem, m.Next} }
 
 // An Error is an error with a step. Its text must be that of a [Message] with this step.
@@ -137,7 +138,7 @@ func (e adapted) Error() string { return Split(e.error).For(true) }
 func (e adapted) Unwrap() error { return e.error }
 
 // Adapt returns an error that wraps err, and whose text has the form of the step that [Step.For] selects. It returns
-// err itself, which may be nil, if that already has this form.
+// err unchanged if err is nil or already has this form.
 func Adapt(err error, etcdFlags bool) error {
 	if e, ok := errors.AsType[Error](err); ok && e.NextStep().For(etcdFlags).Text != e.NextStep().String() {
 		return adapted{err}

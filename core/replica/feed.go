@@ -114,13 +114,14 @@ func (f *feeder) startFeed(now core.Time, feed core.Feed) {
 // comparePrevious reads the entries that precede the requested ones, and serves the request only if
 // the peer holds the same values. The peer would otherwise append this branch to a different one.
 //
-// If a part of the peer's Window is unreadable, only the last entry is compared. If that one is unreadable too,
-// the Node's comparison of the lineages has to suffice. A peer for which that proves nothing is offered a snapshot,
-// which keeps the branches apart.
+// If a part of the peer's Window is unreadable, only the last entry is compared. If that one is unreadable too, the
+// Node's comparison of the lineages has to suffice. If the lineages prove nothing either, the peer is offered a
+// snapshot, so that it cannot mix two branches.
 func (f *feeder) comparePrevious(feed core.Feed) {
 	last := feed.From - 1
 	first := last
-	// The log may hold values that were never chosen for the instances of a snapshot that it has yet to record.
+	// If a snapshot has been installed but the log has not recorded it yet, the log may hold values that were
+	// never chosen for the instances of that snapshot.
 	if length := core.Instance(feed.Window.Len); length > 0 && f.r.installer.logFloor()+length <= last {
 		first = feed.From - length
 	}

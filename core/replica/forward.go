@@ -185,8 +185,9 @@ func (r *Replica) requestTimeout() time.Duration { return RequestTimeout(r.node.
 // was lost.
 func (r *Replica) retryInterval() time.Duration { return r.cfg.Core.LeasePeriod / 5 }
 
-// destination returns the node to which requests should be forwarded, or core.NoSeat if there is
-// none. A new master queues requests even before it holds the lease, but that of a forming cluster takes none.
+// destination returns the node to which requests should be forwarded, or core.NoSeat if there is none. A new
+// master queues requests even before it holds the lease, but the master of a forming cluster accepts no
+// requests.
 func (r *Replica) destination() core.Seat {
 	if r.node.Forming() {
 		return core.NoSeat

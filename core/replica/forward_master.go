@@ -213,8 +213,8 @@ func (t *sessions) find(from origin) *session {
 	return s
 }
 
-// full reports whether the master has no capacity for another session. A simulation may pretend so only once a forwarded
-// batch is chosen, because a new master starts without sessions.
+// full reports whether the master has no capacity for another session. A simulation may fake this condition only after
+// a forwarded batch has been chosen, because a new master starts without sessions.
 func (t *sessions) full() bool {
 	served := t.lastBatch != 0 && t.lastBatch <= t.r.node.Commit()
 	return len(t.byOrigin) >= maxSessions || served && t.r.cfg.Rare.Takes(rare.SessionsFull)

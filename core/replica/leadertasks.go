@@ -11,8 +11,8 @@ type leaderTasks struct {
 	ballot     core.Ballot      // ballot in which the read lease was last acquired
 	proposalID core.RequestID   // ID of the last proposal made by the state machine's timers
 	held       map[queryID]bool // the IDs of the queries in unconfirmed and in queries
-	// unconfirmed holds the queries that wait for the voters, oldest first. The first previewed of them
-	// have been evaluated.
+	// unconfirmed holds the queries that wait for a confirmation by the voters, oldest first. The field
+	// previewed counts the queries at its front that have already been evaluated.
 	unconfirmed []receivedQuery
 	previewed   int
 	// queries holds the confirmed queries that have no result yet, in the order of their confirmation.

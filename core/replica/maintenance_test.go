@@ -670,7 +670,8 @@ func TestReplica_AShrinkDoesNotWaitForTheCooldownAfterARebuild(t *testing.T) {
 	require.Contains(t, b.responses, "shrink")
 }
 
-// A collapse keeps the entries of a silent peer only briefly. That must end together with the collapse.
+// A collapse keeps the entries of a silent peer only briefly. That shorter limit must no longer apply once
+// the collapse has ended.
 func TestCollapse_DoesNotShortenTheHoldForAPeerAfterItsEnd(t *testing.T) {
 	b := newBench(t, 3, small(10))
 	m := b.elect()

@@ -65,7 +65,8 @@ func (f *feeder) noteOffer(peer core.Seat, to core.Incarnation, through core.Ins
 // It also returns false while this node's digests are in dispute. A peer that replays the log can decide the
 // dispute, whereas a copy of this store would not count, and the cluster would wait for an operator.
 //
-// A distant peer replays the log too, because a snapshot would make it keep its store and raise an incident.
+// A peer that cannot compare its branch with this node's (see core.Feed.Distant) also replays the log. A
+// snapshot would make that peer keep its old store file and raise an incident.
 func (f *feeder) snapshotIsFaster(feed core.Feed, next []core.Entry) bool {
 	newest, _ := f.r.sm.Checkpoints()
 	spansCheckpoint := feed.From <= newest && newest <= feed.Through

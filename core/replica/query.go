@@ -182,10 +182,10 @@ type queryID struct {
 // ballot. No higher ballot had therefore been elected when the clients sent the queries. A later master
 // takes over after that time, and then gives every renewed lease its full TTL.
 //
-// This also holds for a message that was delayed or repeated, because each message carries the promise
-// from the time of its own creation. The promise does not count for the queries of other messages, which
-// may have arrived after the origin promised a higher ballot. A repeated query that this node already holds
-// keeps its place, and the confirmation that it has or waits for.
+// This also holds for a message that was delayed or repeated, because each message carries the promise from
+// the time of its own creation. The promise does not count for the queries of other messages, which may have
+// arrived after the origin promised a higher ballot. A repeated query that this node already holds keeps its
+// position in the queue, and its confirmation is not affected.
 func (d *leaderTasks) onQuery(now core.Time, from origin, m *core.Query) {
 	request := indexRequest{from: from, promised: m.Promised, awaits: d.r.indexReads.asked + 1}
 	confirmed := now < d.r.node.LeaseEnd() && d.r.indexReads.confirmed(&request)

@@ -278,7 +278,8 @@ type ProtocolStatus struct {
 	// ballot. It is empty if there was none.
 	RejectedBallot string
 	Divergence     string
-	// Dissenters names the voters of core.Node.Dissenters, and UnverifiedCopy is core.Node.UnverifiedCopy.
+	// Dissenters holds the names of the voters that core.Node.Dissenters returns. UnverifiedCopy is the
+	// result of core.Node.UnverifiedCopy.
 	Dissenters     []string
 	UnverifiedCopy bool
 }

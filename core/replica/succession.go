@@ -155,7 +155,8 @@ func (s *succession) whyObsolete() Wait {
 	}
 }
 
-// fencedIncidentText names no step that gives up files, because the incident outlasts a later recovery of this node.
+// fencedIncidentText returns the text of the incident. The text never advises giving up the files, because the
+// incident is still shown after a later recovery from this node.
 //
 //archcheck:allow advice because the text is stored in the incident file
 func fencedIncidentText(successor core.Incarnation, reason string) string {
@@ -179,9 +180,9 @@ func unmergedIncident(e core.UnmergedNode) Incident {
 		"That node is fenced and keeps its files. Next: see its status, and keep its directories until you have examined them", e.Name, e.Cluster)}
 }
 
-// ServeAlone lets the survivor of a recovered, restored or cloned cluster serve without waiting for the
-// other voters (see core.ServeAlone). It also lets a node serve that the calls of another cluster hold back. The
-// Response is delivered immediately. Its error is a *Refused if neither applies.
+// ServeAlone lets the survivor of a recovered, restored or cloned cluster serve without waiting for the other
+// voters (see core.ServeAlone). It also releases a node that is held back because another cluster has called it.
+// The Response is delivered immediately. Its error is a *Refused if neither applies.
 func (r *Replica) ServeAlone(now core.Time, tag any) {
 	response := Response{Tag: tag}
 	_, needed := r.node.AwaitedVoters()
@@ -211,7 +212,7 @@ type Ancestry struct {
 	// Provisional and Ahead are the results of core.Node.FencedProvisionally and core.Node.AheadOfSuccessor.
 	Provisional, Ahead bool
 	// Branch summarizes the chosen entries of an obsolete node, and UpdatedAt is the time of its last update,
-	// or 0 if that is unknown. An operator chooses between two branches by these.
+	// or 0 if that is unknown. An operator uses both fields to choose between two branches.
 	Branch    core.Branch
 	UpdatedAt core.WallTime
 }

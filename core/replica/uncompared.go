@@ -12,7 +12,8 @@ import (
 //
 // The node therefore checkpoints all of its chosen entries, and the snapshot moves that store file aside instead of
 // overwriting it. The node keeps its disk ID, its promise and its undecided entries, so it never loses its vote. If it
-// set its log aside too, only a majority without it could promote it, and that majority may not exist.
+// also set its log aside, it would lose its vote. Only a majority of the other voters could then promote it again, and
+// such a majority may not exist.
 
 // IncidentUncompared means that the node has kept a store that may hold updates which the cluster lacks.
 const IncidentUncompared IncidentKind = "uncompared_history"
@@ -26,8 +27,8 @@ func (r *Replica) mustKeepStore() bool {
 	return r.node.CannotCompare() && !r.rebuilding && !r.node.Witness(r.cfg.Core.Self)
 }
 
-// awaitsCheckpoint reports whether the store file must be kept, but lacks chosen entries that it can still receive.
-// A snapshot would remove these entries from the log.
+// awaitsCheckpoint reports whether the store file must be kept, but needs another checkpoint first because it lacks
+// chosen entries. Installing a snapshot now would remove those entries from the log.
 func (in *installer) awaitsCheckpoint() bool {
 	needed := in.r.node.Commit()
 	if in.r.is(entryUnreadable) {

@@ -95,7 +95,7 @@ func newerFile(path string, err error) error {
 	//archcheck:allow advice because many callers wrap the errors of opening files
 	return remedy.Wrap(wrap(ErrNewer, "T102", "%s: %v", []any{path, err}),
 		remedy.Do("run the newer version. If no newer version has used this directory, the file is corrupt: "+
-			`keep it, and see "A node does not start" in docs/operations/recovery.md`))
+			`keep it, and see "A node does not start" in docs/operations/repair.md`))
 }
 
 var errOldCluster = fmt.Errorf("tlog: the log is too old (T106): %w", core.ErrOldCluster)

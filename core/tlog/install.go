@@ -261,11 +261,12 @@ func (j *InstallJob) carryUnknown(u core.Unknown, write func(core.Record) error)
 
 // writeNewLoss writes the notice of a loss that Open has not reported to the node.
 //
-// The next Open reports it like any other loss. Until then it is a hole, as if a read had found it, because the
-// node still has its undecided entries in memory and takes no steps to learn them again. If it counted as a
-// lost batch, every rewrite would wait for those steps forever. It is also left out of damageSum. The record
-// that ends the node's recovery from an earlier loss would otherwise erase this one too, and the node would
-// deny its vote after a restart.
+// The next Open reports the loss like any other. Until then, the log treats it as a hole, as if a read had
+// found it. The node still has its undecided entries in memory, and so does not try to learn them again. If the
+// loss counted as a lost batch, every rewrite would wait forever for the node to do so.
+//
+// The loss is also left out of damageSum. Otherwise the record that ends the recovery from an earlier loss
+// would erase this loss too, and the node would deny its vote after a restart.
 func (j *InstallJob) writeNewLoss(r core.Record) error {
 	if _, err := j.w.writeBatch([]core.Record{r}, j.stateSoFar()); err != nil {
 		return err

@@ -187,8 +187,9 @@ const maxPostponingLogBytes = 2 << 30
 
 // chooseCompression starts the compression of the oldest suitable segment, or returns nil.
 //
-// While batches are large, a log of moderate size soon removes its segments anyway. Compressing one that
-// shrinks little would add most of its size to the bytes written, so it waits until the space matters.
+// While batches are large, a log of moderate size soon removes its segments anyway. Compressing a segment
+// that shrinks little would write most of its bytes a second time, so such a segment is compressed only once
+// the space is needed.
 func (l *Log) chooseCompression(keep core.Instance) *compression {
 	postpone := l.Stats().Bytes <= maxPostponingLogBytes && l.hasSpace(maxPostponingLogBytes)
 	for i := range l.segments {

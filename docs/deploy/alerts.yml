@@ -71,7 +71,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'Nodes of {{ or $labels.cluster "Arakoon" }} have stopped, because they hold conflicting histories'
-          description: 'Disks were restored from older copies, or the cluster was recovered twice. A history without updates stops alone, and otherwise all nodes stay stopped until you choose one. Keep all files. Next: start all members and run arakoon status, which lists each history and the next step. See "Rollback of a majority" in docs/operations/recovery.md.'
+          description: 'Disks were restored from older copies, or the cluster was recovered twice. A history without updates stops alone, and otherwise all nodes stay stopped until you choose one. Keep all files. Next: start all members and run arakoon status, which lists each history and the next step. See "Rollback of a majority" in docs/operations/rollback.md.'
 
       # A rolling restart changes the master at most once per node.
       - alert: ArakoonMasterChangesOften
@@ -119,7 +119,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The disk of {{ or $labels.node $labels.instance }} of {{ or $labels.cluster "Arakoon" }} has {{ $value | humanizePercentage }} free'
-          description: 'Next: run arakoon status {{ $labels.node }}. See "Full disk" in docs/operations/recovery.md.'
+          description: 'Next: run arakoon status {{ $labels.node }}. See "Full disk" in docs/operations/repair.md.'
 
       - alert: ArakoonDiskFull
         expr: max without (name) (arakoon_alarms{name=~"disk_low|disk_full"}) == 1
@@ -127,7 +127,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: '{{ or $labels.node $labels.instance }} of {{ or $labels.cluster "Arakoon" }} is out of disk space or inodes'
-          description: 'While it is master, it refuses updates that need space. Next: run df -h and df -i on its machine. See "Full disk" in docs/operations/recovery.md.'
+          description: 'While it is master, it refuses updates that need space. Next: run df -h and df -i on its machine. See "Full disk" in docs/operations/repair.md.'
 
       - alert: ArakoonSizeLimit
         expr: arakoon_data_bytes / arakoon_max_data_bytes > 0.8
@@ -144,7 +144,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ or $labels.node $labels.instance }} of {{ or $labels.cluster "Arakoon" }} keeps failing to fetch a snapshot'
-          description: 'The node cannot catch up or repair its store without one. Next: run arakoon status {{ $labels.node }}, which shows the cause. See "Catching up from a snapshot" in docs/operations/maintenance.md.'
+          description: 'The node cannot catch up or repair its store without one. Next: run arakoon status {{ $labels.node }}, which shows the cause. See "Catching up from a snapshot" in docs/reference/maintenance-details.md.'
 
       - alert: ArakoonFileLost
         expr: arakoon_alarms{name="lost_file"} == 1
@@ -179,7 +179,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'The data of {{ or $labels.node $labels.instance }} of {{ or $labels.cluster "Arakoon" }} is corrupt or has diverged from the other nodes'
-          description: 'The likely cause is a faulty disk or faulty memory. Next: run arakoon status {{ $labels.node }}. See "Damaged store or log" in docs/operations/recovery.md.'
+          description: 'The likely cause is a faulty disk or faulty memory. Next: run arakoon status {{ $labels.node }}. See "Damaged store or log" in docs/operations/repair.md.'
 
       # Fires until an operator acknowledges the incident, even if the node has healed itself since.
       - alert: ArakoonIncident
@@ -188,7 +188,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: '{{ or $labels.node $labels.instance }} of {{ or $labels.cluster "Arakoon" }} reports an incident: {{ if eq $labels.kind "writes_lost" }}acknowledged writes may have been lost{{ else if eq $labels.kind "unmerged_history" }}a fenced node may hold writes that the recovered cluster lacks{{ else if eq $labels.kind "archive_ahead" }}the backup archive holds writes that the cluster lacks{{ else }}{{ $labels.kind }}{{ end }}'
-          description: 'Next: run arakoon status for details and the names of the files that were kept. After reviewing them, run arakoon node acknowledge {{ or $labels.node "NODE" }}. See "Acknowledge an incident" in docs/operations/recovery.md.'
+          description: 'Next: run arakoon status for details and the names of the files that were kept. After reviewing them, run arakoon node acknowledge {{ or $labels.node "NODE" }}. See "Acknowledge an incident" in docs/operations/repair.md.'
 
       - alert: ArakoonCertificate
         expr: arakoon_certificate_days_left and ignoring (name) arakoon_alarms{name="certificate"} == 1
@@ -220,7 +220,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Continuous backup is failing or behind on {{ or $labels.node $labels.instance }} of {{ or $labels.cluster "Arakoon" }}'
-          description: 'While this node is master, recent updates may not be restorable. Next: run arakoon status on its machine, which shows the cause and the restorable time range. See "Continuous backup" in docs/operations/monitoring.md.'
+          description: 'While this node is master, recent updates may not be restorable. Next: run arakoon status on its machine, which shows the cause and the restorable time range. See "Repair a failing backup" in docs/operations/backup.md.'
 
       # Only the master reports the verification, so the rule also fires if it reports none at all.
       - alert: ArakoonBackupOverdue
@@ -266,4 +266,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Clients of {{ or $labels.node $labels.instance }} of {{ or $labels.cluster "Arakoon" }} are constantly waiting for memory or CPU time'
-          description: 'Next: check which pool of arakoon_admission_waiting is above 0. See "Client admission" in docs/operations/monitoring.md.'
+          description: 'Next: check which pool of arakoon_admission_waiting is above 0. See "Client admission" in docs/reference/monitoring-details.md.'

@@ -32,7 +32,8 @@ func Hold(held, cluster byte) remedy.Message {
 // HoldAfterRecovery returns the warning for a recovery or a restore with the given core.Recovery.HeldVersion, or "".
 // old is the protocol version of the data, or 0 if that records none.
 //
-// The data does not show whether an operator has held its version, and the command may lack the variables of the node.
+// The data does not show whether an operator has held its protocol version, and the command may run without the node's
+// environment variables.
 func HoldAfterRecovery(held, old byte) string {
 	if held == 0 && old == core.Version-1 {
 		return fmt.Sprintf("the new cluster moves from protocol version %d to %d, which ends any hold: the previous release "+

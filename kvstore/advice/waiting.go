@@ -68,7 +68,7 @@ const StopFirst = "To replace a cluster that serves, which gives up its updates,
 const StartOver = "stop all nodes and start over from the source of the data, which gives up any update that this " +
 	"cluster has acknowledged. After a conversion or etcdutl snapshot restore, that source is the directory member.etcd: " +
 	wayBack + ". Otherwise the source is the backup, or the files from before the recovery: " +
-	`see "Loss of the first node" in docs/operations/recovery.md`
+	`see "Loss of the first node" in docs/reference/recovery-details.md`
 
 // waitTexts holds the text of each reason. Waiting replaces the words in braces.
 var waitTexts = map[replica.WaitReason]string{

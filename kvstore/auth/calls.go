@@ -67,7 +67,8 @@ func (p *Policy) applyCall(caller string, c command.AuthCall) (*Policy, error) {
 	return next, nil
 }
 
-// The following methods modify a clone. Those that etcd counts in its revision increment calls.
+// The following methods modify a clone of the policy. They increment the field calls if etcd would count the
+// operation in its revision.
 
 // enable turns access control on. etcd requires the user root for that, but a cluster whose admin was added natively
 // need not have one. That admin must be known to have a credential.
@@ -172,7 +173,7 @@ func (p *Policy) changeEtcdUser(c command.AuthCall) (err error) {
 	return err
 }
 
-// drop takes the role with the given name from a copy of a user.
+// drop removes the named role from a user, which must be a copy.
 func (u *user) drop(name string) {
 	u.roles = without(u.roles, name)
 	if g, predefined := PredefinedRole(name); predefined {

@@ -10,8 +10,8 @@ import (
 )
 
 // A pin restricts the certificates that are accepted for one name. It lists the keys that remain valid, because nobody
-// knows all certificates that a CA has ever issued. It outlives its user, so that adding the name again revives no
-// certificate.
+// knows all certificates that a CA has ever issued. A pin remains after its user is removed, so that adding the same
+// name again does not make a revoked certificate valid.
 type pin struct {
 	name string
 	keys command.Fingerprints // empty after the user was removed
@@ -20,7 +20,7 @@ type pin struct {
 	// cluster with another CA, would lock out every user with a pin, including the last admin.
 	authorities command.Fingerprints
 	// time is the time of the revocation in Unix seconds, or 0. If it is set, a later certificate is accepted too, so
-	// that a CA can renew certificates without anybody's help. Such a CA may also sign a stolen key again, so
+	// that a CA can renew certificates automatically. Such a CA may also sign a stolen key again, so the field
 	// revoked lists the keys that are known to have been in use before.
 	time    int64
 	revoked command.Fingerprints // empty if time is 0
@@ -110,7 +110,8 @@ func (p *Policy) revokeCertificates(name string, keys command.Fingerprints, c co
 	p.setPin(next)
 }
 
-// setCertificates makes the change set, which c wraps, in a clone.
+// setCertificates applies a command.SetCertificates to a clone. The argument set is that command, and c is
+// its wrapper.
 func (p *Policy) setCertificates(set command.SetCertificates, c command.Authenticated) error {
 	switch u := p.find(set.User); {
 	case set.Keys == "" && (u != nil || p.pinOf(set.User) != pin{}):

@@ -72,8 +72,8 @@ func (p *Policy) lacksAdmin() bool {
 }
 
 // WithAdmin returns a copy of p that is enforced, and in which the named user is an admin on all keys. It returns a
-// *command.Error with CodeBadInput if a user with that name exists and is no such admin, because its password would
-// then give access to everything.
+// *command.Error with CodeBadInput if a user with that name already exists without that role, because the existing
+// password would otherwise gain access to everything.
 func (p *Policy) WithAdmin(name string) (*Policy, error) {
 	next := p.clone()
 	next.off = false
@@ -199,7 +199,8 @@ func (p *Policy) addFirstUser(c command.AddFirstUser) error {
 	return err
 }
 
-// grant gives a copy of a user a predefined role, in place of any other on the same prefix.
+// grant gives a predefined role to a user, which must be a copy. The role replaces any other role on the same
+// prefix.
 func (u *user) grant(g command.Grant) error {
 	u.grants = slices.DeleteFunc(slices.Clone(u.grants), func(old command.Grant) bool { return old.Prefix == g.Prefix })
 	i, _ := slices.BinarySearchFunc(u.grants, g, byPrefix)
@@ -223,7 +224,7 @@ func checkGrant(name string, g command.Grant) error {
 	}
 }
 
-// revoke takes a predefined role from a copy of a user.
+// revoke removes a predefined role from a user, which must be a copy.
 func (u *user) revoke(g command.Grant) error {
 	if !slices.Contains(u.grants, g) {
 		return command.Errorf(command.CodeNotFound, "%s was not granted the role %v", u.name, g)

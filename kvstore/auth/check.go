@@ -234,8 +234,8 @@ func (c caller) between(role command.Role, first, last command.Bound) (missing s
 	return c.user.nativeRanges(role).missing(role, first, last)
 }
 
-// missing describes the missing role unless one of the ranges contains all keys between first and last. An empty range
-// is always allowed.
+// missing returns a description of the role that the user lacks, unless one of the ranges contains all keys between
+// first and last. An empty range is always allowed.
 func (rs ranges) missing(role command.Role, first, last command.Bound) string {
 	lowest := lowestKey(first)
 	if !last.AdmitsAsUpper(lowest) {

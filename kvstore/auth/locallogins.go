@@ -12,7 +12,7 @@ import (
 // to log in most urgently when there is none. In a local login, a node therefore verifies the password against its
 // own policy, which may be outdated, and the result permits only a diagnosis and the steps of a recovery.
 //
-// The client chooses the token, and logs in with it at each node. A token like that of Policy.Token would not do,
+// The client chooses the token, and logs in with it at each node. A token from Policy.Token would not work,
 // because the nodes may have different hashes of the password, or only etcd's (see Policy.IncompleteHash).
 
 // maxLocalLogins is the number of local logins that a node remembers for each user. It forgets the oldest first.

@@ -81,8 +81,8 @@ var unmatchedHash = string(binary.LittleEndian.AppendUint32(nil, command.Passwor
 
 // IncompleteHash returns etcd's hash of the named user's password if p has no other hash of it, or else "".
 //
-// Only a slow computation can verify a password with bcrypt, so that hash cannot verify a token on every request.
-// The node that first sees the correct password must therefore propose a command.CompletePassword.
+// etcd's hash uses bcrypt, which is too slow to verify a token on every request. The node that first sees the
+// correct password must therefore propose a command.CompletePassword.
 func (p *Policy) IncompleteHash(name string) string {
 	if u := p.find(name); u != nil && u.passwordHash == unmatchedHash {
 		return u.bcrypt

@@ -14,8 +14,9 @@ type Policy struct {
 	roles []role  // the roles that are not predefined, sorted by name
 	pins  []pin   // sorted by name
 	off   bool    // access control is not enforced
-	// calls counts the changes that were made through etcd's API, and disables counts those that have set off.
-	// While calls is 0, the policy has no part that protocol version 7 lacks, apart from the times of pins.
+	// The field calls counts the changes that were made through etcd's API, and disables counts those that
+	// turned access control off. While calls is 0, protocol version 7 can represent the whole policy, except
+	// for the times of pins.
 	calls, disables uint64
 	size            int // of the encoding
 }

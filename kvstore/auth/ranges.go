@@ -15,8 +15,9 @@ type access struct {
 	permissions int                           // number of permissions in the roles that are not predefined
 }
 
-// MaxPermissions limits the sum of the permissions that each user has through roles that are not predefined. It bounds
-// the memory of a policy and the cost of a change, both of which grow with the product of users and permissions.
+// MaxPermissions limits the total number of permissions that users have through roles that are not predefined. A
+// permission counts once for each user who has it. It bounds the memory of a policy and the cost of a change, both of
+// which grow with the product of users and permissions.
 const MaxPermissions = 1 << 16
 
 // accessOf computes the access of u, whose roles must exist in p.
@@ -102,7 +103,7 @@ func (rs ranges) outermost(join bool) (kept ranges) {
 	return kept
 }
 
-// with returns rs together with the ranges of those permissions that allow the given access.
+// with returns the ranges in rs, plus the range of each permission that allows the given access.
 func (rs ranges) with(permissions []command.Permission, wanted command.Access) ranges {
 	var permitted ranges
 	for _, p := range permissions {

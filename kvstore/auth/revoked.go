@@ -7,8 +7,8 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// Revoked returns the changes that take away from p whatever one of the later policies no longer
-// allows. Those for users come first, sorted by user, and each is one of the following:
+// Revoked returns the changes that remove from p every right that one of the later policies no longer grants.
+// The changes to users come first, sorted by user, and each is one of the following:
 //
 //   - a RemoveUser for a user that is gone
 //   - a RevokeRole for a grant that is gone, unless a shorter prefix still gives that role

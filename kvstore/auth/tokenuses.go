@@ -6,8 +6,9 @@ import (
 )
 
 const (
-	// useResolution is the age of a token from which its uses are recorded, so that a client that logs in for every
-	// request costs no memory. Every token lasts that much longer to make up for it.
+	// useResolution is the age that a token must reach before its uses are recorded. A client that logs in for
+	// every request therefore costs no memory. To compensate, the lifetime of every token is extended by the same
+	// time.
 	useResolution = time.Second
 	// maxUsedTokens is the number of tokens of one user whose uses are recorded. Further tokens expire as if they
 	// had never been used.

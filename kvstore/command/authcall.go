@@ -28,7 +28,8 @@ const (
 
 	// A node proposes the remaining operations on its own behalf, so they require no role.
 
-	// CompletePassword stores Hash for a User of whose password only Bcrypt is known.
+	// CompletePassword stores Hash for the named User, if the policy has only the bcrypt hash of that user's
+	// password.
 	CompletePassword
 	// RevokeKey records that Hash is the fingerprint of the key in a revoked certificate of User.
 	RevokeKey
@@ -71,7 +72,8 @@ type AuthCall struct {
 	Op         AuthOp
 	User, Role string // as etcd's API names them
 	Permission Permission
-	// NoPassword marks a user whose password etcd's API never sets.
+	// NoPassword marks a user who was added without a password. etcd's API never sets a password for such a
+	// user.
 	NoPassword bool
 	// Bcrypt is the hash of a password in the form that etcd stores, or empty for no password. Hash is the
 	// PasswordHash of the same password, or empty if the password itself is unknown.
@@ -81,7 +83,7 @@ type AuthCall struct {
 
 func (AuthCall) isUpdate() {}
 
-// Subject implements UserChange. It is empty for an operation that names no user.
+// Subject implements UserChange. It returns "" for an operation that names no user.
 func (c AuthCall) Subject() string { return c.User }
 
 // Arguments returns the names and the range that c applies to, in quotes. It never includes a hash.

@@ -103,8 +103,8 @@ func (d *decoder) optionalCertificate() Certificate {
 // CertificateStatus specifies which of the certificates with a user's name are accepted.
 type CertificateStatus uint8
 
-// These are the values of CertificateStatus. With any of them, the certificates that an outside CA has issued for new
-// keys after the revocation are accepted too (see Authenticated.Time).
+// These are the values of CertificateStatus. In every status, a certificate is also accepted if an outside CA has
+// issued it for a new key after the revocation (see Authenticated.Time).
 const (
 	AnyCertificate     CertificateStatus = iota // all that a trusted CA has signed
 	PinnedCertificates                          // those with the keys of the latest SetCertificates

@@ -166,7 +166,8 @@ func (u User) credentials() (bits byte) {
 //
 //	users := count u32, then per user: name, credentials u8, count u32, grants
 //
-// The name of a role that is not predefined is the prefix of a grant with the role 0. These grants come last.
+// A role that is not predefined is encoded as a grant whose role is 0 and whose prefix is the name of the
+// role. These grants come last.
 func EncodeUsers(users []User) []byte {
 	b := appendCount(nil, len(users))
 	for _, u := range users {

@@ -36,8 +36,8 @@ func (o *eventOrders) all() []eventOrder {
 	return nil
 }
 
-// add records the order of a revision if it has more than large events, and discards the oldest orders
-// as needed. keys must hold the keys of all of the revision's events.
+// add records the order of a revision if its number of events exceeds the argument large, and discards the
+// oldest orders as needed. keys must hold the keys of all of the revision's events.
 func (o *eventOrders) add(revision int64, keys []string, large int) {
 	kept := o.all()
 	if len(keys) <= large || len(kept) > 0 && kept[len(kept)-1].revision >= revision {

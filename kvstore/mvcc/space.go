@@ -46,8 +46,8 @@ type HeadReader interface {
 	Load(handles []any) [][]byte
 }
 
-// limit returns the value of a limit, which is usual except in simulations. The Reader carries the hook, because
-// it is the only argument that all functions of this package have.
+// limit returns usual, unless a simulation has lowered the limit of the site. The Reader carries the hook,
+// because it is the only argument that all functions of this package have.
 func (s *state) limit(site rare.Site, usual int) int {
 	if r, ok := s.reader.(interface{ Rare() rare.Hook }); ok {
 		return rare.Limit(r.Rare(), site, usual)

@@ -21,9 +21,9 @@ import (
 //	converted  the node has joined the cluster, and conversionMarker is removed
 //
 // A member disables its directory once all members have made offers from which a founder can be chosen. The
-// founder acts only once all members are disabled. Until then etcd could run again on a majority, and acknowledge
-// updates that the founder's database lacks. A disabled directory never changes, so the choice, which is a
-// function of all directories, is the same on every member and after every crash.
+// founder acts only once all members are disabled, because until then etcd could run again on a majority, and
+// acknowledge updates that the founder's database lacks. A disabled directory never changes, so the choice, which
+// is a function of all directories, is the same on every member and after every crash.
 const (
 	conversionMarker = "CONVERSION"
 	markerText       = "This node is converting etcd's data. It removes this file itself.\n"
@@ -46,7 +46,8 @@ type Conversion struct {
 }
 
 // outsiderGracePeriod is the time for which a restored member looks for the nodes that only its flags list. Members
-// that were restored as separate clusters, and are started together, would otherwise all found one before they meet.
+// that were restored as separate clusters, and are started together, would otherwise each create a cluster before
+// they notice each other.
 const outsiderGracePeriod = 2 * time.Second
 
 // BeginConversion resumes or begins a conversion. home is the data directory, and offer.Disabled must be true if
@@ -95,11 +96,13 @@ func FinishConversion(home disk.Disk) error {
 type Verdict struct {
 	// ClusterID is the ID of the cluster in which the node must start now. It is empty while the node must wait.
 	ClusterID string
-	// Missing lists the members that have made no offer, or else the other nodes that may still respond.
+	// Missing lists the members that have made no offer. If there are none, it lists the other nodes that may
+	// still respond.
 	Missing []Peer
 	// Founder names the chosen member, or is empty.
 	Founder string
-	// Refused is true if Step has failed because of the offers, which the other members then refuse too.
+	// Refused is true if Step has failed because the offers are unacceptable. The other members then fail for
+	// the same reason.
 	Refused bool
 }
 
@@ -155,8 +158,8 @@ func (c *Conversion) disable(now time.Time) error {
 	if err != nil && !errors.Is(err, disk.ErrNotExist) {
 		return err
 	}
-	// The marker must be durable first. A node that found neither the marker nor EtcdDir would start empty.
-	// So must the guard, because etcd would start empty too.
+	// The marker must be durable first. Otherwise a node could find neither the marker nor EtcdDir, and would
+	// start empty. The guard must also be durable first, because etcd would start empty too.
 	err = errors.Join(writeDurably(c.home, conversionMarker, markerText), writeDurably(c.home, guardFile, guardText))
 	if err == nil {
 		err = c.home.Rename(EtcdDir, DisabledEtcdDir)
@@ -175,8 +178,8 @@ func removeGuard(home disk.Disk) error {
 	return removeDurably(replica.File{Disk: home, Path: guardFile})
 }
 
-// found restores the database as a cluster of the members that have made the offers. A crash before the restore has
-// put the store in place leaves a disabled member, which is chosen again.
+// found creates the new cluster by restoring the database. Its members are those that have made the offers. If the
+// process crashes before the store is in place, this member remains disabled and is chosen as the founder again.
 func (c *Conversion) found(offers []Offer, now time.Time, random func([]byte)) (err error) {
 	o := c.restore
 	o.Founder = c.Offer.Name

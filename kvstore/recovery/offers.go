@@ -50,7 +50,7 @@ type Peer struct {
 	// Places accompanies the ClusterID of a voter, except in release 0.4.0.
 	Places []core.Place `json:",omitempty"`
 
-	// The node that asks sets the remaining fields.
+	// The remaining fields are not sent. The node that has sent the probe sets them.
 
 	Name string `json:"-"`
 	// IsMember is true if the local etcd directory lists the peer, and false if only the flags do.
@@ -72,13 +72,14 @@ func refuseEtcdPeers(peers []Peer) error {
 	return nil
 }
 
-// RefuseBesideEtcd returns an error if the peers of an empty node hold etcd's data, beside which the node must not
-// bootstrap an empty cluster. A node that only joins may wait for a restored peer, which can add it later.
+// RefuseBesideEtcd returns an error if the peers of an empty node hold etcd's data, because the node must not
+// bootstrap an empty cluster next to that data. A node that only joins may wait for a restored peer, which can add
+// it later.
 func RefuseBesideEtcd(peers []Peer, onlyJoins bool) error {
 	converted := slices.ContainsFunc(peers, func(p Peer) bool { return p.ClusterID != "" })
 	converts := func(p Peer) bool { return p.Offer != nil && (!onlyJoins || !p.Offer.Restored) }
 	if i := slices.IndexFunc(peers, converts); i >= 0 && !converted {
-		ifLost := "go back to etcd as in docs/guides/etcd-binary.md, and replace this member"
+		ifLost := "go back to etcd as in docs/getting-started/switch-from-etcd.md, and replace this member"
 		if peers[i].Offer.Restored {
 			ifLost = "restore the same snapshot on every member"
 		}
@@ -93,7 +94,7 @@ func RefuseBesideEtcd(peers []Peer, onlyJoins bool) error {
 func refuseRunningMember(own Offer, p Peer) error {
 	otherwise := "restore each of them"
 	if !own.Restored {
-		otherwise = "go back to etcd as in docs/guides/etcd-binary.md, or restore each of them"
+		otherwise = "go back to etcd as in docs/getting-started/switch-from-etcd.md, or restore each of them"
 	}
 	return remedy.Wrap(
 		fmt.Errorf("member %s already runs in an Arakoon cluster, beside which etcd's data must not found another", p.Name),
@@ -139,7 +140,8 @@ const joinInstead = "move this directory to a safe place, and start the node wit
 // refuseOutsider returns an error if a peer that only the flags list has a cluster. Either the flags are outdated,
 // which etcd does not notice, or the operator expects one cluster and would get two that both accept updates.
 //
-// An offer counts only beside a restored directory. Otherwise it may come from a removed member that was started too.
+// An offer counts only if this member's directory was restored. Otherwise the offer may come from a removed member
+// that was started by mistake.
 func refuseOutsider(own Offer, p Peer) error {
 	const correctFlag = "remove it from --initial-cluster"
 	separateRestore := p.Offer != nil && own.Restored && !own.Disabled

@@ -26,9 +26,9 @@ type Response struct {
 	// Majority is the number of voters that make a majority according to the node.
 	Majority int
 	Applied  core.Instance
-	// Stopped is true if the node has stopped because two branches exist, or because its new cluster has been
-	// called by an older one. In the first case, Branch summarizes its chosen entries, and Conflicts lists the nodes whose
-	// branch it has found to conflict with its own.
+	// Stopped is true if the node has stopped because two branches exist, or because it has created a new cluster and a
+	// member of an older cluster has called it. In the first case, Branch summarizes its chosen entries, and Conflicts
+	// lists the nodes whose branch it has found to conflict with its own.
 	Stopped   bool
 	Branch    core.Branch
 	Conflicts []string

@@ -43,17 +43,18 @@ type RestoreOptions struct {
 	// HeldVersion keeps the new cluster at an older protocol version (see core.Recovery).
 	HeldVersion byte
 
-	// Admin names a user who becomes an admin on all keys, beside any other users, in a state whose access control
-	// is off. The restore turns it on. NoUsers accepts such a state as it is. If TLS is set, one of the two is
-	// required for such a state.
+	// Admin and NoUsers apply to a state in which access control is off. Admin names a user whom the restore adds
+	// as an admin on all keys, and the restore then turns access control on. Existing users are kept. NoUsers
+	// accepts the state as it is. If TLS is set, such a state requires one of the two.
 	//
-	// If access control is on, NoUsers is refused. So is Admin, unless the backup is a KeySpace or Admin has
-	// pinned keys. The restore always removes the pin of Admin.
+	// If access control is on, NoUsers is refused. Admin is refused too, unless the backup is a KeySpace or
+	// that user's certificates are pinned to certain keys. The restore always removes that user's pin.
 	Admin   string
 	NoUsers bool
 	TLS     bool
 	// InitialAdmin is the user that the new cluster's master would add to a state that has never had users. It is the
-	// default for Admin wherever that adds a user. If it is not empty, NoUsers is refused for such a state.
+	// default for Admin in the cases in which Admin would add a user. If InitialAdmin is not empty, NoUsers is
+	// refused for a state that has never had users.
 	InitialAdmin string
 
 	Progress Progress // may be nil

@@ -11,8 +11,8 @@
 //	empty, may bootstrap         Bootstrap                   Bootstrap
 //	empty, may not bootstrap     Join                        Wait
 //
-// A refusal here gives the operator an early and precise error. It is not what keeps a wrong node out, because the
-// cluster checks every message itself (see core/places.go).
+// A refusal here gives the operator an early and precise error. Safety does not depend on it, because the cluster
+// checks every message itself (see core/places.go).
 package startup
 
 import (
@@ -33,7 +33,8 @@ type Config struct {
 	// Address is the address that the node advertises, in the form of core.Member.Address.
 	Address   string
 	ClusterID string
-	// Existing is true if the node must not bootstrap a cluster without an operator's permission.
+	// Existing is true if the cluster is expected to exist already. The node must then not bootstrap a
+	// cluster without an operator's permission.
 	Existing bool
 	// Alone is true if the configuration lists no other node.
 	Alone bool
@@ -68,7 +69,7 @@ type Directory struct {
 	// EtcdData is the path of a directory on which etcd could start, or empty.
 	EtcdData string
 	// InMember is true if recovery.EtcdDir holds a node's files or its placeholder. BesideMember is true if the data
-	// directory itself does. Neither counts a log in a directory of its own.
+	// directory itself does. Both fields ignore a log that is in a separate directory.
 	InMember, BesideMember bool
 	// Converting is the result of recovery.Converting.
 	Converting bool
@@ -77,8 +78,8 @@ type Directory struct {
 	KeptEtcdData, EtcdLog bool
 }
 
-// Layout returns the layout of a node with etcd's flags. Existing files keep theirs. Otherwise the layout is the one
-// that release 0.4.0 can use only if held is true, which means that the operator holds the protocol version.
+// Layout returns the layout of a node with etcd's flags. Existing files keep their layout. A new node gets the
+// layout of release 0.4.0 only if the operator holds the protocol version, which the argument held indicates.
 func (d *Directory) Layout(held bool) recovery.Layout {
 	if !d.InMember && (d.BesideMember || held) {
 		return recovery.Flat
@@ -111,8 +112,8 @@ type Decision struct {
 	// ExplicitBootstrap and ListenFirst are the values of the fields of core.Config.
 	ExplicitBootstrap bool
 	ListenFirst       time.Duration
-	// SetAside is true if the node's files must be set aside first. They are either blank and have another Name or
-	// ClusterID, or they are the log of an emptied node.
+	// SetAside is true if the node's files must be set aside first. This applies to blank files with another Name
+	// or ClusterID, and to the log of an emptied node.
 	SetAside bool
 }
 
@@ -133,7 +134,7 @@ func Decide(c Config, d Directory, peers []recovery.Peer) (Decision, error) {
 	case d.EtcdData != "":
 		// The node would ignore the files, and present an empty cluster to clients that expect their data.
 		return decision, fmt.Errorf("%s is a data directory of etcd (it contains %s). Next: to convert it, start all members "+
-			"with etcd's flags as in docs/guides/etcd-binary.md. Otherwise give the node a directory of its own, and "+
+			"with etcd's flags as in docs/getting-started/switch-from-etcd.md. Otherwise give the node a directory of its own, and "+
 			"move the data with a snapshot: see docs/guides/migrating-from-etcd.md", d.Path, d.EtcdData)
 	case d.InMember:
 		return decision, fmt.Errorf("%s is the data directory of a node with etcd's flags, whose files are in %s. Next: "+
@@ -169,7 +170,7 @@ func decideLikeEtcd(c Config, d Directory, peers []recovery.Peer, decision Decis
 		decision.Action = Resume
 	case d.KeptEtcdData && d.BesideMember && !d.HasFiles:
 		return decision, fmt.Errorf("%s holds etcd's data from before a conversion, but the node has no files of its own. "+
-			"Next: to join the running members, move it away. To use that data, go back as in docs/guides/etcd-binary.md",
+			"Next: to join the running members, move it away. To use that data, go back as in docs/getting-started/switch-from-etcd.md",
 			filepath.Join(d.Path, recovery.DisabledEtcdDir))
 	case d.EtcdLog && !d.KeptEtcdData && !d.HasFiles:
 		return decision, fmt.Errorf("%s holds etcd's log, but %s has no database. Next: check that its disk is mounted. "+
@@ -201,7 +202,7 @@ func decideForEmptyNode(c Config, peers []recovery.Peer, decision Decision) (_ D
 		return decision, err
 	}
 	for _, p := range peers {
-		// With the state new, a cluster with another token is none of this node's business.
+		// With the initial cluster state "new", this node ignores a cluster that has another token.
 		if p.ClusterID == "" || !c.Existing && p.ClusterID != c.ClusterID || isOutranked(p, peers) {
 			continue
 		}
@@ -235,8 +236,9 @@ func isOutranked(p recovery.Peer, peers []recovery.Peer) bool {
 
 // placeIn returns the address under which the node must join the cluster of p, as that cluster spells it.
 //
-// etcd ignores the token of a new member, so a reservation accepts any. A lost disk is different, because etcd would
-// not let it rejoin at all. Its token is the last evidence that the node was meant for another cluster.
+// etcd ignores the token of a new member, so a reservation accepts any token. A member that has lost its disk must
+// have the right token, and etcd would not let it rejoin at all. A different token is then the only remaining
+// evidence that the node was meant for another cluster.
 func placeIn(c Config, p recovery.Peer) (address string, err error) {
 	k := slices.IndexFunc(p.Places, func(place core.Place) bool { return place.Name == c.Name })
 	if k < 0 && len(p.Places) > 0 {

@@ -29,8 +29,8 @@ func (r *Run) waive(w Waiver, applies bool) bool {
 	return applies
 }
 
-// resume lets the seat's disk continue as the voter that has the same identity, if it has counted as another node so
-// far. If that voter has made a promise, only a rollback or corruption explains this, and the disk lacks data.
+// resume treats the seat's disk as the voter with the same identity again, if the disk has counted as another node
+// so far. If that voter has made a promise, the disk must have been rolled back or corrupted, and so lacks data.
 func (r *Run) resume(at core.Seat) {
 	s := &r.seats[at]
 	member := r.currentVoter(at).node

@@ -8,7 +8,7 @@ import (
 	"github.com/openvstorage/arakoon-go/model/proved"
 )
 
-// nobody is a node that stays in the initial state.
+// The constant nobody identifies a node that stays in the initial state.
 const nobody proved.Node = 0
 
 // Voters describes a set of voters as the cluster has recorded it.

@@ -11,10 +11,10 @@ import (
 
 // PeerRule is etcd's rule for the certificates of peers, which replaces the rule that a certificate names its node.
 // Any certificate of the CA is accepted if it is valid for the peer's address. A certificate that is named after
-// its node needs no address, unless the address is required by Hosts.
+// its node needs no address, unless the field Hosts requires one.
 //
 // The rule is weaker, because one member can pose as another, and so can a client that has a certificate of the
-// same CA. Names or Hosts exclude such clients.
+// same CA. The fields Names and Hosts can exclude such clients.
 type PeerRule struct {
 	// Unverified accepts any certificate, or none. Connections are then encrypted but not authenticated.
 	Unverified bool

@@ -232,10 +232,9 @@ func (c *Client) DeletePrefix(ctx context.Context, prefix string) (int, error) {
 	return int(r.Count), err
 }
 
-// CompareAndSwap atomically replaces the value of key with wanted if it equals expected, and reports
-// whether it did. Pass [None] as expected to require that the key does not exist, or as wanted to
-// delete the key. A mismatch is not an error. After [ErrOutcomeUnknown], the swap may have taken
-// place although swapped is false.
+// CompareAndSwap atomically replaces the value of key with wanted if it equals expected, and reports whether
+// it did. If expected is [None], the key must not exist. If wanted is [None], the key is deleted. A mismatch
+// is not an error. After [ErrOutcomeUnknown], the swap may have taken place although swapped is false.
 func (c *Client) CompareAndSwap(ctx context.Context, key string, expected, wanted Option) (swapped bool, err error) {
 	previous, err := c.TestAndSet(ctx, key, expected, wanted)
 	return err == nil && previous.Equal(expected), err

@@ -33,8 +33,8 @@ func (d *directory) named(name string) *node {
 	return d.find(name)
 }
 
-// lookUp is like named, but asks the master for the membership if the name is unknown. The node may have been added
-// since the last poll.
+// lookUp is like the method named, but asks the master for the membership if the name is unknown. The node may have
+// been added since the last poll.
 func (d *directory) lookUp(ctx context.Context, name string) *node {
 	if n := d.named(name); n != nil || d.client.cfg.FixedNodes {
 		return n

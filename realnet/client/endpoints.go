@@ -33,7 +33,8 @@ type endpoints struct {
 	inquiry *inquiry  // the inquiry in progress, or nil
 	began   time.Time // the start of the latest inquiry
 	foreign []Failure // the endpoints that belonged to another cluster in the latest inquiry
-	// unrelated lists the nodes at those foreign endpoints whose cluster has the same ID.
+	// unrelated lists the nodes at configured endpoints that belong to another cluster with the same cluster
+	// ID.
 	unrelated []Node
 	// unidentifiedSince is the start of the consecutive inquiries that failed with errUnidentified.
 	unidentifiedSince time.Time

@@ -58,7 +58,7 @@ const (
 	// the token in use would refuse it after its lifetime, which is five minutes by default.
 	renewalPeriod = 10 * time.Second
 	// refreshPeriod is the age at which a token is replaced in any case. A watch then has a valid token when it
-	// reconnects, which is often while there is no master to log in with.
+	// reconnects. That often happens while there is no master, and so no login is possible.
 	refreshPeriod = 2 * renewalPeriod
 	// loginGracePeriod is how long a login may delay the attempt at the next address, or a new connection. It is shorter
 	// than the timeout of a survey of the nodes, so that a slow login does not make a healthy node appear to be down.

@@ -77,7 +77,7 @@ type Health struct {
 	JoinsNeeded   int      `json:"joins_needed,omitempty"`
 	// Forming is true during the wait that follows, in which the cluster serves no client until enough voters have
 	// a copy of the data. Only the master then sets AwaitedVoters and JoinsNeeded, which count the missing votes.
-	// JoinsNeeded is 0 if it waits only for copies that still advance.
+	// JoinsNeeded is 0 if the master waits only for nodes that are still copying the data.
 	Forming bool `json:"forming,omitempty"`
 	// NoCopy is true if the node has joined such a cluster, and has not received the data yet.
 	NoCopy bool `json:"no_copy,omitempty"`
@@ -86,7 +86,7 @@ type Health struct {
 	// Problems describes the faults that have no field of their own, each followed by the operator's next
 	// step if there is one.
 	Problems []string `json:"problems,omitempty"`
-	// Steps holds the next steps of Waiting, Repair, Clock and Problems, by the text of each.
+	// Steps maps the texts in Waiting, Repair, Clock and Problems to their next steps.
 	Steps remedy.Steps `json:"steps,omitempty"`
 	// Differences lists the settings of the node's configuration file that the cluster does not use.
 	Differences []string `json:"differences,omitempty"`

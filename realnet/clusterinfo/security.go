@@ -37,7 +37,7 @@ type Protection struct {
 	Open      []string `json:"open"`
 	Plaintext []string `json:"clear_text"`
 	Warnings  []string `json:"warnings"`
-	// Refusals repeats the Warnings whose cause makes TLS handshakes fail.
+	// Refusals holds the subset of Warnings that describe a cause of failing TLS handshakes.
 	Refusals []string `json:"refusals,omitempty"`
 	// Steps holds the next steps of the Warnings.
 	Steps remedy.Steps `json:"steps,omitempty"`

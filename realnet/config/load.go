@@ -159,8 +159,9 @@ func (l *loader) list(s *Section, key string) []string {
 	return list
 }
 
-// readFields stores the options of a section in the fields that their rows name. It leaves the fields of
-// absent options unchanged. forClients selects either the options that clients need too, or all others.
+// readFields stores the options of a section in the fields that the table of options specifies. It leaves the
+// fields of absent options unchanged. forClients selects either the options that clients need too, or all
+// others.
 func (l *loader) readFields(kind SectionKind, s *Section, c *Settings, n *NodeSettings, forClients bool) {
 	for _, o := range optionsOf(c, n) {
 		_, present := s.Lookup(o.Key)

@@ -38,10 +38,10 @@ type Effect uint8
 // The effects of options.
 const (
 	Honoured Effect = iota
-	// Inert options are accepted for compatibility but ignored. Setting one produces a Warning,
-	// unless its value matches the server's fixed behaviour.
+	// An option with the effect Inert is accepted for compatibility but ignored. Setting it produces a
+	// Warning, unless its value matches the server's fixed behaviour.
 	Inert
-	// Tools options are read only by clients or by Arakoon's management scripts.
+	// An option with the effect Tools is read only by clients or by Arakoon's management scripts.
 	Tools
 )
 
@@ -86,7 +86,8 @@ func between(low, high time.Duration) Range { return Range{int64(low), int64(hig
 // RangeOf returns the range of the option with the given key, which must exist.
 func RangeOf(key string) Range { return honouredOption(key).Range }
 
-// Off is the value of a field whose option is set to zero, if the default of that option is not zero.
+// Off is stored in a field if its option is explicitly set to zero although the default is not zero. A zero
+// field would mean that the option is not set.
 const Off = -1
 
 // SetDefaults sets each zero field of c and n to the default of its option, except for adaptive options.

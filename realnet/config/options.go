@@ -130,7 +130,7 @@ func optionsOf(c *Settings, n *NodeSettings) []Option {
 				"only that cluster, or one that was recovered from it, and never bootstraps a new one, so unmounted " +
 				"disks cannot be mistaken for an empty database."},
 		{Section: SectionGlobal, Key: "colocated", Type: TypeBool, Default: "false", Extension: true,
-			Description: "Marks a cluster that [shares its machines](../operations/several-clusters.md) with other " +
+			Description: "Marks a cluster that [shares its machines](../reference/several-clusters.md) with other " +
 				"clusters. `arakoon install` names its files and its service after `cluster_id`, and `--cluster` " +
 				"selects it. `arakoon init --colocated` sets it."},
 		{Section: SectionGlobal, Key: "explicit_bootstrap", Type: TypeBool, Default: "false", Extension: true,

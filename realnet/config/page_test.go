@@ -51,7 +51,7 @@ log_level = info
 ~~~
 
 The nodes listed in the file bootstrap the cluster. After that, the
-[members in the replicated log](../operations/membership.md#how-membership-works) take precedence. If a node's file
+[members in the replicated log](membership-details.md#how-membership-works) take precedence. If a node's file
 disagrees with the log, the node reports the difference and starts anyway. Only the node's own address always comes from
 the file, and the node announces that address to its peers.
 
@@ -86,7 +86,7 @@ settings.
 
 ## Environment variables
 
-A node that is [started with etcd's flags](../guides/etcd-binary.md#set-other-options) reads no such file. It takes
+A node that is [started with etcd's flags](etcd-drop-in.md#set-other-options) reads no such file. It takes
 options from variables such as ~ARAKOON_OPTION_BACKUP_DESTINATION~, which other nodes ignore.
 
 ## Options

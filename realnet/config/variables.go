@@ -35,7 +35,7 @@ var etcdFlagOf = map[string]string{
 }
 
 // variableExceptions lists the exceptions to the rule that an option has a variable if its row has a field. The value
-// is true for the options without a field that [loader.variables] reads.
+// is true for an option that has no field, but that [loader.variables] reads anyway.
 var variableExceptions = map[string]bool{
 	"backup_destination": true, "lease_period": true, "lease_period_ms": true, "__tainted_max_value_size": true,
 	"master": true, "preferred_master": true, "preferred_masters": true, "crash_log_sinks": true,
@@ -52,8 +52,8 @@ func (o *Option) Variable() string {
 }
 
 // ApplyVariables sets the options that the variables with VariablePrefix in environ specify. c must have been built
-// from etcd's flags, with the local node first. given reports whether one of those flags has been set. As in etcd, an
-// empty variable counts as unset.
+// from etcd's flags, with the local node first. The function given reports whether a flag of etcd has been set. As in
+// etcd, an empty variable counts as unset.
 //
 // Any error is an *Error. In it and in the warnings, File is the name of the variable.
 func (c *Config) ApplyVariables(environ []string, given func(flag string) bool) ([]Warning, error) {
@@ -87,8 +87,9 @@ func (c *Config) ApplyVariables(environ []string, given func(flag string) bool) 
 	return l.warnings, nil
 }
 
-// hasMisspelledPrefix reports whether a variable that lacks VariablePrefix was probably meant to set an option. That is
-// no reason to refuse it, because the command line and the services of Kubernetes have similar names.
+// hasMisspelledPrefix reports whether a variable that lacks VariablePrefix was probably meant to set an option. Such a
+// variable is not refused, because the command-line tool and the services of Kubernetes use variables with similar
+// names.
 func hasMisspelledPrefix(name string) bool {
 	rest, found := strings.CutPrefix(name, "ARAKOON_")
 	o := honouredOption(strings.ToLower(rest))
@@ -116,12 +117,13 @@ func (l *loader) checkVariable(e Entry, given func(flag string) bool) {
 	case flag != "" && given(flag):
 		l.fail(e.Line, ExitConfig, "the variable conflicts with --"+flag+", which sets the same option", "remove one of them")
 	case o.Type == TypeDuration && e.Value != "0" && strings.Trim(e.Value, "0123456789") == "":
-		// A file reads this as seconds, but etcd's retention flag as hours. A retention of 7 would empty the archive.
+		// In a configuration file, a number without a unit means seconds, but in etcd's retention flag it means
+		// hours. A retention of 7 seconds would empty the archive.
 		l.fail(e.Line, ExitConfig, "the duration "+e.Value+" has no unit", "write a duration such as 30s, 5m or 168h")
 	}
 }
 
-// variables is like serverConfig for the options that have a variable.
+// The method variables is like serverConfig, but reads only the options that have an environment variable.
 func (l *loader) variables(cfg *Config, s *Section) {
 	n := &cfg.Nodes[0]
 	l.clientFields(cfg, s)

@@ -80,8 +80,8 @@ func (c *call) admit(ctx context.Context) error {
 	if c.spare {
 		return nil
 	}
-	// When a token expires, all callers of its client log in again at once. These calls have no session, but
-	// on a connection that has one, they are not confined to the small queue for callers without a role.
+	// When a token expires, all callers of its client log in again at once. Such a login has no session yet.
+	// If its connection has a session, the login is exempt from the small queue for callers without a role.
 	payer := c.account
 	if c.session == nil {
 		payer = c.conn.Account()

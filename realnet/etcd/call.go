@@ -29,7 +29,8 @@ type caller struct {
 	account *guard.Account // pays for the call
 	token   *string        // nil if the call has none
 	session *session       // nil unless the token has been verified
-	// ignoredByEtcd is true if the connection has a certificate from which etcd would not take the user of this call.
+	// ignoredByEtcd is true if the connection has a certificate, but etcd would not use that certificate to identify
+	// the caller.
 	ignoredByEtcd bool
 	// tokenIssued is the time of the login in Unix milliseconds, if session is not nil.
 	tokenIssued int64
@@ -39,7 +40,8 @@ type caller struct {
 
 	// usage describes the call for the counters of its client. It is recorded when the call ends.
 	usage guard.Request
-	// streams is true if the call may stay open indefinitely. Its messages are then recorded one by one.
+	// The field streams is true if the call may stay open indefinitely. Its messages are then recorded one by
+	// one.
 	streams bool
 	hashed  bool // true if the call has computed the hash of a password
 }

@@ -37,9 +37,10 @@ func (c *conn) newCaller(ctx context.Context) caller {
 	return call
 }
 
-// userWithoutToken returns the user as whom the connection's certificate identifies the caller. If etcd would ignore the
-// certificate, it identifies only a user who was added natively. Any other name could come to belong to a user of etcd
-// while the call is in flight, or may do so already on a node with a more recent policy.
+// userWithoutToken returns the user as whom the connection's certificate identifies the caller. If etcd would ignore
+// the certificate, it identifies only a user who was added natively. Any other name is unsafe, because a user with that
+// name could be added through etcd's API while the call is in flight, or could already exist on a node with a more
+// recent policy.
 func (c *caller) userWithoutToken(policy *auth.Policy) string {
 	if c.ignoredByEtcd && !policy.AddedNatively(c.conn.user) {
 		return command.Anonymous

@@ -80,7 +80,8 @@ func (s *Server) receiveKeepAlives(stream pb.Lease_LeaseKeepAliveServer, ids cha
 	}
 }
 
-// keepAlive renews the first lease together with those that are waiting in more, and responds in order.
+// keepAlive renews the first lease, together with the leases that are waiting in the channel more. It
+// responds in order.
 func (s *Server) keepAlive(stream pb.Lease_LeaseKeepAliveServer, first int64, more <-chan int64) error {
 	renewals, refusal := s.renew(stream.Context(), first, more)
 	for _, r := range renewals {
@@ -91,10 +92,12 @@ func (s *Server) keepAlive(stream pb.Lease_LeaseKeepAliveServer, first int64, mo
 	return refusal
 }
 
-// renewal is the result of a keep-alive. It is small, because no claim pays for it while it waits for the client.
+// renewal is the result of a keep-alive. It must be small, because no memory is claimed for it while it waits for
+// the client.
 type renewal struct{ id, ttl, revision int64 }
 
-// renew returns the results of a batch up to the first keep-alive that has failed, and the error of that one.
+// renew returns the results of the keep-alives in a batch. If one fails, it returns the earlier results and
+// that error.
 //
 // Each further keep-alive counts as a queued call while it is in flight. A client with thousands of streams could
 // otherwise fill the node's queue of queries.

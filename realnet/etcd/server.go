@@ -154,7 +154,7 @@ func (s *Server) Close() {
 	s.h2.Close()
 }
 
-// limit returns the value of a limit, which is usual except in simulations.
+// limit returns usual, unless a simulation has lowered the limit of the site.
 func (s *Server) limit(site rare.Site, usual int) int {
 	return rare.Limit(s.cfg.Limits.Rare, site, usual)
 }

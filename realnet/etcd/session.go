@@ -24,8 +24,9 @@ type session struct {
 	server  *Server
 	login   auth.Login
 	account *guard.Account
-	// connAccount pays for the connection's windows and for its queued calls without a token. Its share is not that
-	// of account, because a proxy also sends the calls of unauthenticated clients over the connection.
+	// connAccount pays for the connection's windows and for its queued calls without a token. It has a share
+	// separate from the field account, because a proxy also sends the calls of unauthenticated clients over the
+	// connection.
 	connAccount *guard.Account
 	ctx         context.Context // cancelled when the session ends
 	end         func()

@@ -155,7 +155,7 @@ func (s *Server) sendSnapshot(stream pb.Maintenance_SnapshotServer, size int64, 
 	sum := sha256.New()
 	for remaining := size; ; {
 		blob, err := blobs.Next()
-		// Only the end of from confirms that the encoder has found no fault.
+		// Only reading to the end of the argument from confirms that the encoder has found no fault.
 		if err == io.EOF && remaining == 0 {
 			return send(sum.Sum(nil), 0)
 		}

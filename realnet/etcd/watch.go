@@ -36,8 +36,8 @@ type watcher struct {
 	fragment, progress bool  // whether the client requested fragmentation and progress notifications
 	compactedAtStart   int64 // compacted revision at the time the watcher was created
 
-	// needs is the memory for the watcher's next response if an attempt to read it lacked memory or
-	// exceeded maxBatchBytes, and 0 otherwise.
+	// The field needs is the amount of memory that the watcher's next response requires. It is 0 unless an
+	// attempt to read that response has lacked memory or exceeded maxBatchBytes.
 	needs int64
 	queue *[]*watcher // watchStream.ready or the list of a waitQueue if the watcher is in one, or nil
 
@@ -80,7 +80,7 @@ func (ws *watchStream) create(r *pb.WatchCreateRequest) (*pb.WatchResponse, erro
 	}
 	response.CancelReason = ws.admit(w, r, view, space)
 	if response.CancelReason == reasonTooMany {
-		// The account of a login that has just ended is refused everything. Its client must log in again.
+		// The login has just ended, so every claim of its account is refused. The client must log in again.
 		if !ws.caller.session.validIn(ws.server.node.Policy()) {
 			return nil, rpctypes.ErrGRPCInvalidAuthToken
 		}

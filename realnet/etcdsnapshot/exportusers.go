@@ -12,8 +12,9 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// spareAdmin names the admin that a snapshot gets if all others have revoked certificates. It has no password, so only
-// the owner of the CA can become that user. A backup job must not fail because an admin's key was replaced.
+// spareAdmin names an admin that is added to a snapshot if the certificates of all other admins are revoked. It has no
+// password, so only the owner of the CA can become that user. A backup job must not fail because an admin's key was
+// replaced.
 const spareAdmin = "arakoon-snapshot-admin"
 
 // smallBuckets holds entries by bucket and key.

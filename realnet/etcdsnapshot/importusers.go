@@ -34,8 +34,8 @@ type namedMessage interface {
 	GetName() []byte
 }
 
-// importEach decodes each entry of a bucket into m, and then applies the result of calls to the policy. kind names
-// the entries in errors.
+// importEach decodes each entry of a bucket into m, and applies the changes that the function calls returns to the
+// policy. The argument kind names the entries in errors.
 func (s *Snapshot) importEach(bucket, kind string, m namedMessage, calls func() []command.AuthCall) error {
 	return s.each(bucket, func(e element) error {
 		if e.value.size > maxAuthEntryBytes {
@@ -69,7 +69,8 @@ func (s *Snapshot) readRoles() error {
 }
 
 // roleCalls returns the calls that create a role. etcd can hold several permissions on the same range, and then allows
-// their union. A grant replaces the earlier one, so it includes the access of that one.
+// their union. In a policy, a grant replaces the earlier grant on the same range, so each call includes the access of
+// the earlier ones.
 func roleCalls(role *authpb.Role) []command.AuthCall {
 	calls := []command.AuthCall{{Op: command.RoleAdd, Role: string(role.Name)}}
 	granted := map[command.Permission]command.Access{}
@@ -96,8 +97,8 @@ func userCalls(user *authpb.User, roles []string) []command.AuthCall {
 		calls[0].Bcrypt = string(user.Password)
 	}
 	for _, name := range user.Roles {
-		// In etcd, root is the only role that allows something without existing. Granting any other missing
-		// role could give the user a predefined one, such as "arakoon:admin:app/".
+		// In etcd, root is the only role that has an effect even if it was never created. Granting any other
+		// missing role could give the user a predefined one, such as "arakoon:admin:app/".
 		if name == auth.Root || slices.Contains(roles, name) {
 			calls = append(calls, command.AuthCall{Op: command.UserGrantRole, User: string(user.Name), Role: name})
 		}

@@ -37,7 +37,8 @@ const (
 	maxSegmentSize = 4 << 30
 	maxRecordSize  = 64 << 20
 
-	// segmentsToRead includes the segment before the last, because the last may have no entries yet.
+	// segmentsToRead is the number of segments at the end of the log that are read. It includes the segment
+	// before the last, because the last may have no entries yet.
 	segmentsToRead = 2
 )
 

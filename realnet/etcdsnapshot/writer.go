@@ -65,9 +65,9 @@ type Writer struct {
 	encoded []byte
 }
 
-// NewWriter reads the keys of space and computes the size of the snapshot. It returns mvcc.ErrRestoring
-// if the key space is incomplete. The key space and the file from scratch
-// must remain usable until Write has returned. The snapshot records now as Contents.SavedAt.
+// NewWriter reads the keys of space and computes the size of the snapshot. It returns mvcc.ErrRestoring if
+// the key space is incomplete. The key space and the file that the function scratch returns must remain
+// usable until Write has returned. The snapshot records now as Contents.SavedAt.
 func NewWriter(space mvcc.BatchReader, policy *auth.Policy, now time.Time, scratch Scratch) (*Writer, error) {
 	return newWriter(space, policy, now, scratch, sortBytes)
 }

@@ -269,8 +269,8 @@ func (c *Claim) unlockAndWait(ctx context.Context) error {
 	}
 }
 
-// Resize changes the size of the claim without waiting, and reports whether it succeeded. Shrinking
-// always succeeds. Resize is also the way to acquire the resources for which nothing waits.
+// Resize changes the size of the claim without waiting, and reports whether it succeeded. Shrinking always
+// succeeds. Resize also acquires the resources that have no queue, such as admission.Windows.
 func (c *Claim) Resize(size int64) bool {
 	c.account.lock()
 	defer c.account.gate.unlock()

@@ -14,7 +14,7 @@ import (
 // Meter charges the work and the memory of one read to its client. See Account.Read. It is not safe
 // for concurrent use.
 type Meter struct {
-	// Working, if the attempt sets it, is increased by the time for which a scan holds a processor.
+	// Working, if the attempt sets it, accumulates the time for which a scan holds a processor.
 	Working   *time.Duration
 	turnBegan core.Time // time at which the latest wait for a processor ended
 	ctx       context.Context
@@ -222,7 +222,8 @@ func (m *Meter) scanKind(work int64) admission.Resource {
 	}
 }
 
-// workLimit returns usual, which must be a multiple of admission.FreeWork. A simulation may scale all such limits down.
+// workLimit returns the argument usual, which must be a multiple of admission.FreeWork. A simulation may scale all such
+// limits down.
 func (m *Meter) workLimit(usual int64) int64 {
 	return usual / admission.FreeWork * rare.Limit[int64](m.account.gate.Rare, rare.ScanWork, admission.FreeWork)
 }

@@ -219,8 +219,8 @@ type usage struct {
 	current, previous counts
 
 	// example is chosen by a weighted majority vote (Boyer and Moore, 1981). The requests with its operation and
-	// folder add their cost to lead, and the others subtract theirs. If one such group causes more than half of the
-	// load, the example belongs to it.
+	// folder add their cost to the field lead, and all other requests subtract their cost. If one such group causes
+	// more than half of the load, the example belongs to it.
 	example Request
 	lead    time.Duration
 }

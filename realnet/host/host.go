@@ -125,8 +125,8 @@ func (h *Host) AddPeer(name string) <-chan struct{} {
 	return done
 }
 
-// LastIteration returns the time at which the latest iteration began, or before the first one, the time of New.
-// A Host that is not stuck iterates at least every IdleInterval.
+// LastIteration returns the time at which the latest iteration began. Before the first iteration, it returns
+// the time at which New was called. A Host that is not stuck iterates at least every IdleInterval.
 func (h *Host) LastIteration() core.Time { return core.Time(h.lastIteration.Load()) }
 
 // JobTimes returns the durations of the jobs of each kind, including those that are running.

@@ -21,7 +21,8 @@ func (p *Peer) listing(known *peerTable, version byte) handshake.Listing {
 	return handshake.Listing{Address: s.Address, HasMaster: p.t.cfg.HasMaster != nil && p.t.cfg.HasMaster()}
 }
 
-// hasCluster reports whether the sender of h belongs to a cluster. Only then does it demand a version above the oldest.
+// hasCluster reports whether the sender of h belongs to a cluster. Only such a sender demands a protocol version above
+// the oldest one.
 func hasCluster(h handshake.Hello) bool { return h.Oldest > core.OldestVersion }
 
 // noteForeignHello reports a call from a node with another cluster ID, whose handshake ends after the hello.
@@ -41,7 +42,8 @@ func (t *Transport) noteIntroduction(in *incoming, h handshake.Hello, listing ha
 	}
 }
 
-// reportCall ignores a name that no node can have, because the name is shown to operators as a part of their next step.
+// reportCall reports a call, unless the caller's name is not a valid node name. That check is needed because the name
+// appears in the commands that are suggested to operators.
 func (t *Transport) reportCall(in *incoming, c core.Called) {
 	if t.cfg.Called != nil && address.ValidNodeName(c.Name) && (c.KnowsDisk || t.waitTurn(in)) {
 		t.cfg.Called(c)

@@ -36,8 +36,8 @@ const (
 	maxProbeResponseBytes = 64 << 10
 )
 
-// Probe decodes the response of the process at the first reachable messaging address of n into response. caller is the name
-// of this node if its data lists n as a member, and is otherwise empty.
+// Probe decodes the response of the process at the first reachable messaging address of n into response. The argument
+// caller must be the name of this node if its data lists n as a member, and empty otherwise.
 func Probe(ctx context.Context, dialer certs.Dialer, caller string, n *Node, response any) (err error) {
 	for _, address := range n.Addresses(n.MessagingPort) {
 		if err = probeAddress(ctx, dialer, caller, n.Name, address, response); err == nil {
@@ -66,9 +66,9 @@ func probeAddress(ctx context.Context, dialer certs.Dialer, caller, node, addres
 	return json.NewDecoder(response.Body).Decode(into)
 }
 
-// AnswerProbe reads a request from conn, of which the caller has already read the bytes in first. If that is a probe,
-// it sends the response as JSON, and returns the headers of the request. Otherwise, or if the rule does not admit the
-// caller, it returns an error.
+// AnswerProbe reads a request from conn, whose first bytes have already been read into the argument first. If the
+// request is a probe, it sends the response as JSON, and returns the headers of the request. Otherwise, or if the
+// rule does not admit the caller, it returns an error.
 func AnswerProbe(conn net.Conn, first []byte, rule *certs.PeerRule, response any) (http.Header, error) {
 	_ = conn.SetDeadline(time.Now().Add(probeTimeout)) // if this fails, so does the read
 	input := io.LimitReader(io.MultiReader(bytes.NewReader(first), conn), maxProbeRequestBytes)

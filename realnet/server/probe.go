@@ -30,7 +30,8 @@ func NewProber(cfg Config) (_ Prober, err error) {
 }
 
 // Ask probes the nodes concurrently, and returns their responses in the same order. It takes at most two seconds
-// for each address of a node. members are the nodes that the local directory of etcd lists, and precede the others.
+// for each address of a node. The argument members holds the nodes that the local directory of etcd lists. Their
+// responses come first.
 func (p Prober) Ask(ctx context.Context, members, others peer.Nodes) []recovery.Peer {
 	nodes := slices.Concat(members, others)
 	peers := make([]recovery.Peer, len(nodes))

@@ -191,9 +191,9 @@ func (p *protection) wrap(ls *listeners, clients *guard.Slots, gate *guard.Gate,
 }
 
 // isNode reports whether a verified certificate identifies a node on the named port. Arakoon's CA gives both key
-// usages only to nodes. The CAs of etcd clusters often give them to clients too, so the name decides. It
-// does so only if the same CAs issue the certificates of peers, because the issuer of client certificates could
-// otherwise create nodes.
+// usages only to nodes. The CAs of etcd clusters often give them to clients too, so the name in the certificate
+// decides instead. The name is trusted only if the same CAs issue the certificates of peers, because the issuer
+// of client certificates could otherwise create nodes.
 func (p *protection) isNode(port string, id certs.Identity) bool {
 	switch t := &p.cfg.TLS; {
 	case port == "messaging" && t.PeerRule != nil:

@@ -57,9 +57,9 @@ func FitProcess(c *Config) error {
 // store. Each then receives 16 MiB of writes.
 const defaultSmallStoreMemtables = 8
 
-// smallStoreMemtables returns the value for kvstore.Options.SmallStoreMemtables. Any sustained load fills
-// the memtables, unlike the queues, so those of a small store are small even if memory is plentiful. A configured
-// checkpoint interval is divided only if memory is short.
+// smallStoreMemtables returns the value for kvstore.Options.SmallStoreMemtables. Unlike the queues, the memtables
+// fill up under any sustained load. A small store therefore gets small memtables even if memory is plentiful. A
+// configured checkpoint interval is divided only if memory is short.
 //
 // Lowering the default interval instead would keep nodes of different releases from comparing digests.
 func (c *Config) smallStoreMemtables() uint64 {

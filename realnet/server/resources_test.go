@@ -31,7 +31,7 @@ func fitted(t *testing.T, limit int64, cfg Config) Config {
 	return cfg
 }
 
-// This is the table in docs/operations/deployment.md.
+// This is the table in docs/reference/deployment-details.md.
 func TestMemory_PlanForCommonLimits(t *testing.T) {
 	for _, c := range []struct{ limit, cache, clients, response, connections int64 }{ // sizes in MiB
 		{220, 15, 100, 40, 2240},

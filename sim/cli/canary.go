@@ -38,8 +38,8 @@ func (c canaryResult) String() string {
 		counted(c.Seeds, "seed"), c.Bug)
 }
 
-// failsWith reports whether a run fails if only the given bugs are injected. A run that fails without any does not show
-// that a bug was found.
+// failsWith reports whether a run fails if only the given bugs are injected. A run that also fails without any injected
+// bug does not show that a bug was found.
 func (h *fuzzer) failsWith(ctx context.Context, task seedTask, inject string) (bool, error) {
 	c := &runner{h: h, ctx: ctx, inject: inject}
 	defer c.stopWorker()

@@ -238,9 +238,9 @@ func TestSummary_LinksTheTimelineAndQuotesMessagesVerbatim(t *testing.T) {
 	require.Contains(t, markdownOf(s, &reportFiles{link: "https://ci/{path}?raw"}), "(<https://ci/out/a b/page.html?raw>)")
 }
 
-// The guide promises these fields. Removing one needs a new reportVersion.
+// The reference page promises these fields. Removing one needs a new reportVersion.
 func TestGuideDocumentsTheFieldsOfTheReports(t *testing.T) {
-	guide, err := os.ReadFile("../../docs/guides/fuzz-in-ci.md")
+	guide, err := os.ReadFile("../../docs/reference/fuzz-report.md")
 	require.NoError(t, err)
 	for _, report := range []any{summary{}, mergedSummary{}, failureGroup{}, historyResults{}, absentGroup{},
 		commitRate{}, canaryResult{}, target{}} {

@@ -132,8 +132,7 @@ func (m *markdown) group(g *failureGroup) {
 		m.line("No timeline was written. For one, replace `replay` by `show --html page.html`.\n")
 	}
 	if check.Named(g.Check).Internal() {
-		m.line("This check is internal. If the protocol was changed on purpose, follow [Changing the protocol](%s).\n",
-			protocolProcedure)
+		m.line("This check is internal. If the protocol was changed on purpose, follow `%s`.\n", protocolProcedure)
 	}
 }
 

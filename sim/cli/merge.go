@@ -213,7 +213,7 @@ func (m *mergedSummary) print(out io.Writer) {
 	}
 }
 
-// failedCases returns one JUnit test case for each group of failures .
+// failedCases returns one JUnit test case for each group of failures.
 func (m *mergedSummary) failedCases() []junitCase {
 	var cases []junitCase
 	for _, g := range m.Groups {

@@ -60,8 +60,8 @@ type mutants struct {
 	finders  [finderEnd]int // counts the detected bugs
 }
 
-// A finder is the kind of run that the table lists for a bug. A guarantee that only handwritten runs test may be a gap
-// in the seeds.
+// A finder is the kind of run that the table lists for a bug. If only handwritten runs test a guarantee, the random
+// seeds may have a gap.
 type finder uint8
 
 const (

@@ -38,8 +38,8 @@ var unbreakable = map[string]string{
 		"Omitting that wait violates grant-not-durable.",
 }
 
-// An injected bug shows that a guard binds the code: the code does not satisfy the guard by accident, and the check
-// notices if it stops doing so. "make mutants" verifies the bugs themselves.
+// An injected bug shows that a guard really constrains the code: the code does not satisfy the guard by accident,
+// and the check notices if it stops doing so. "make mutants" verifies the bugs themselves.
 func TestEveryGuardOfATransitionHasAnInjectedBugOrAReason(t *testing.T) {
 	table, err := os.ReadFile("../mutants/_files/core/bugs.go")
 	require.NoError(t, err)

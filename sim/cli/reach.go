@@ -60,9 +60,9 @@ func (r recoveryTimes) percentile(percent uint64) float64 {
 	return 0
 }
 
-// These are the median and the 99th percentile of the recovery times of the fixed seeds, in lease periods. The check
-// liveness is generous, so only their doubling reveals a change that slows recovery down. If a change of the faults
-// moves them, "fuzz --from 1 --seeds 100" prints the new values.
+// These are the median and the 99th percentile of the recovery times of the fixed seeds, in lease periods. The
+// deadline of the check liveness is generous, so a change that slows recovery down is detected only when it doubles
+// these times. If a change of the faults moves them, "fuzz --from 1 --seeds 100" prints the new values.
 const usualMedianRecovery, usualSlowRecovery = 0.5, 7
 
 // minRecoveries is the number of recoveries below which their 99th percentile depends on a few runs.

@@ -67,9 +67,8 @@ func printFailure(w io.Writer, run string, f *cluster.Failure) {
 	}
 }
 
-// protocolProcedure is the address of the procedure for changing the protocol.
-const protocolProcedure = "https://github.com/openvstorage/arakoon-go/blob/main/docs/internals/proof.md" +
-	"#changing-the-protocol"
+// protocolProcedure is the place in the repository that describes the procedure for changing the protocol.
+const protocolProcedure = "docs/internals/proof.md#changing-the-protocol"
 
 // harmSearch returns the command that searches for a violation that a client can observe, in a build with the
 // given injected bugs.

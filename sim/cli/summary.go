@@ -37,7 +37,7 @@ func (h *fuzzer) progress() string {
 }
 
 // reportVersion is the version of the JSON reports and of the history. It changes when a field that
-// docs/guides/fuzz-in-ci.md documents is removed or changes its meaning.
+// docs/reference/fuzz-report.md documents is removed or changes its meaning.
 const reportVersion = 1
 
 // sweepResults holds the fields that the JSON reports of the fuzz and merge commands have in common.

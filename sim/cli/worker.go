@@ -24,7 +24,8 @@ import (
 // any leaked memory when a worker exits. The parent writes one task at a time to the worker's
 // standard input and reads the result from its standard output, both as JSON lines.
 
-// seedTask asks a worker for one run. That is Seed with the worker's profile and options, unless Schedule or Run is set.
+// seedTask asks a worker for one run. Unless Schedule or Run is set, the worker runs Seed with its own profile and
+// options.
 type seedTask struct {
 	Seed uint64 `json:"seed"`
 	// The remaining fields describe the replay of a saved failure.
@@ -160,7 +161,8 @@ func runTask(t seedTask, p *profile, options string) *seedResult {
 	return a
 }
 
-// world returns a new world for the task. A schedule runs with the bugs of this worker, whichever its header names.
+// world returns a new world for the task. A schedule runs with the bugs of this worker, regardless of the bugs that
+// its header names.
 func (t seedTask) world(p *profile, options string) (*cluster.World, error) {
 	src := source{id: runID{p, t.Seed}, options: options}
 	switch {

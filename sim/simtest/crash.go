@@ -201,7 +201,7 @@ func (c *crashTrials) describe(flags ...string) (report string) {
 	tr.StopAt = c.last
 	for attempt := 0; attempt < crashAttempts && report == ""; attempt++ {
 		report = withoutMarkers(trialReport(tr.run(context.Background(), flags...)))
-		// Another goroutine may have been about to crash at that position.
+		// Another goroutine may have been about to crash at the same position in the run.
 		tr.StopAt.Step--
 	}
 	return report

@@ -38,8 +38,8 @@ func (s *suite) minimize(r *run) (report string, faults []string) {
 	return report, faults
 }
 
-// shrink returns a small subset of faults for which failsWith is true, which it must be for all of them. The last
-// call of failsWith that has returned true, if any, was for that subset.
+// shrink returns a small subset of the faults for which failsWith returns true. The function must return true for
+// the complete set. The last call of failsWith that has returned true, if any, was for that subset.
 //
 // This is the complement step of delta debugging. See Zeller and Hildebrandt, "Simplifying and Isolating
 // Failure-Inducing Input".

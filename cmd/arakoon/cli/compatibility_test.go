@@ -93,42 +93,13 @@ func lookupEntry(t *testing.T, kind, name string) compatibilityEntry {
 	return j
 }
 
-const compatibilityHead = `# Compatibility
+const compatibilityHead = `# Compatibility with the OCaml Arakoon
 
 <!-- Generated from cmd/arakoon/cli/compatibility_test.go, compatibility_data_test.go and the option tables. To update: go test ./cmd/arakoon/cli -run Page -rewrite -->
 
-## etcd programs
+To move a cluster, follow [Migrate from the OCaml Arakoon](../guides/migration.md).
 
-The end-to-end tests install the following programs and run them without changes. A program that is not on this page may
-work too. The [etcd guide](etcd-api.md#differences-from-etcd) lists the differences from etcd.
-
-| Program | Connection | What is checked | Test |
-|---|---|---|---|
-| [Kubernetes 1.34.3](../guides/kubernetes.md): API server, controller-manager and scheduler | gRPC, mutual TLS | No object, watch event or leadership is lost when the master is killed. The control plane moves from etcd to Arakoon and back. | TestKubernetesSurvivesMasterKills, TestMigrationFromEtcdAndBackKeepsObjects |
-| Kubernetes 1.37.3: API server | gRPC, mutual TLS | The same as for 1.34.3, in a nightly run. Its lists use RangeStream. | TestKubernetesSurvivesMasterKills, TestMigrationFromEtcdAndBackKeepsObjects |
-| kubeadm 1.34.3 | HTTP, mutual TLS | The preflight check for an external etcd passes, and kubeadm's static pod runs Arakoon. | TestKubernetesSurvivesMasterKills, TestKubeadmsStaticPodServesAnAPIServer |
-| [Patroni 4.1.5](../guides/patroni.md) with PostgreSQL 15 | JSON, TLS, password | Bootstrap, replication and failover work. Killing the master does not demote the primary. Patroni moves from etcd to Arakoon and back. | TestPatroniFailsOverOnlyWhenPrimaryDies, TestPatroniMovesFromEtcdToArakoonAndBack |
-| etcd3gw 2.8.0 (Python, OpenStack) | JSON, plaintext | Its 23 own tests pass, as they do against etcd. | TestEtcd3gwSuitePasses |
-| python-etcd3 0.12.0 with grpcio 1.86.1 | gRPC, TLS, password | Puts and lease refreshes need no second login while the token is in use. | TestTokenOfPythonEtcd3LastsWhileInUse |
-| etcd3 1.0.2 (npm) | gRPC, TLS, password | Its 17 own tests that need users pass, as they do against etcd. Later packages do not include the tests. | TestNpmEtcd3TestsWithUsersPass |
-| jetcd 0.8.6 (Java) | gRPC, plaintext or TLS with a password | Locks and elections work, and exclude a Go client. | TestJetcdAndGoClientExcludeEachOther |
-| etcd-client (Rust), through its Python binding etcd-client-py 0.5.1 | gRPC, plaintext, password | Login and locks work, and the locks exclude a Go client. | TestRustClientLogsInAndLocks |
-| etcdctl 3.7.3 and etcd's Go client | gRPC, plaintext | Recorded sessions and etcd's e2e and common test suites, except for the [known differences](../../cmd/e2e/etcd/known.txt). | TestEtcdctlOutputMatchesTranscripts, TestEtcdSuitesPass |
-| etcd's grpc-proxy 3.7.3 | gRPC, plaintext, password | New watches work for longer than the lifetime of a token. | TestTokenLastsForNewWatchesThroughGRPCProxy |
-| etcd's Go client, etcd3gw, jetcd and curl | TLS, password | The [client examples](../guides/etcd-clients.md) run. | TestGuideClientExamplesRun |
-
-The following programs were run once by hand, and no test repeats those runs:
-
-| Program | Arakoon | What was checked |
-|---|---|---|
-| tooz 9.2.0 (OpenStack) | Before 0.2.0 | Of its coordination and partitioner tests, 80 pass, 18 are skipped and none fails. |
-| etcd3 1.1.2 (npm) | Before 0.2.0 | Keys, watches, leases, locks and transactions with a password give the same results and errors as with etcd. |
-| etcd's grpc-proxy 3.7.3 | Before 0.2.0 | Keys, watches, leases, locks and elections work through the proxy with a password. |
-| Vault 2.0.1, Traefik 3.7.1, CoreDNS 1.8.4, SeaweedFS 4.18 | Release 0.1.0 only | They work without a password, also after kills of the master. |
-
-## The OCaml Arakoon
-
-This section lists every configuration option, command-line option, signal, exit code, protocol command and
+This page lists every configuration option, command-line option, signal, exit code, protocol command and
 statistic of Arakoon 1.9.25, the OCaml implementation, and describes how this implementation handles it.
 Each has one of three statuses:
 
@@ -146,7 +117,7 @@ var compatibilityKinds = []struct{ kind, title string }{
 	{"exit", "Exit codes"}, {"command", "Client protocol commands"}, {"statistic", "Statistics"},
 }
 
-// compatibilityPage returns the contents of docs/reference/compatibility.md.
+// compatibilityPage returns the contents of docs/reference/ocaml-compatibility.md.
 func compatibilityPage(t *testing.T, names map[string][]string) string {
 	summary, tables := "\n| Category | Same | Safer | Refused |\n|---|---|---|---|\n", ""
 	total := map[verdict]int{}
@@ -159,7 +130,7 @@ func compatibilityPage(t *testing.T, names map[string][]string) string {
 			total[j.verdict]++
 			rows = addToRows(rows, compatibilityEntry{name, j.verdict, j.text})
 		}
-		tables += fmt.Sprintf("\n### %s\n\n| Names | Status | Test or explanation |\n|---|---|---|\n", k.title)
+		tables += fmt.Sprintf("\n## %s\n\n| Names | Status | Test or explanation |\n|---|---|---|\n", k.title)
 		for _, row := range rows {
 			tables += fmt.Sprintf("| %s | %s | %s |\n", row.quotedNames(), row.verdict, row.text)
 		}
@@ -196,7 +167,7 @@ func (e compatibilityEntry) quotedNames() string {
 }
 
 const systemTestsHead = `
-### System tests of the OCaml Arakoon
+## System tests of the OCaml Arakoon
 
 The OCaml Arakoon has %d system tests, which are not run. Of these, %d do not involve a server, and %d are
 [covered](../../cmd/arakoon/cli/compatibility_data_test.go) at a smaller scale by the simulator and these tests:
@@ -245,7 +216,7 @@ func TestCompatibilityPageIsCompleteAndCurrent(t *testing.T) {
 			require.Subset(t, names[kind], strings.Fields(j.names))
 		}
 	}
-	const name = "../../../docs/reference/compatibility.md"
+	const name = "../../../docs/reference/ocaml-compatibility.md"
 	if *rewrite {
 		require.NoError(t, os.WriteFile(name, []byte(compatibilityPage(t, names)), 0o644))
 	}

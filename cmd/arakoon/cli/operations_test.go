@@ -174,7 +174,7 @@ func TestOperations_AnotherAddress(t *testing.T) {
 
 func TestOperations_MoreMembers(t *testing.T) {
 	m := threeMachines(t, fileOf("", 0, 1, 2))
-	for _, heading := range shortCases(1, "Add members", "Remove a member") {
+	for _, heading := range shortCases(1, "Add members", "Remove a node") {
 		m.replay(heading)
 	}
 	m.survives("m12")

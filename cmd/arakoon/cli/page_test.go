@@ -36,7 +36,7 @@ The master is the cluster's leader, and an instance is an index in the replicate
 ## Selecting a cluster
 
 Specify the cluster with ` + "`--config FILE`" + `, or with ` + "`--endpoints HOST:PORT,...`" + `. The client port of
-[one node is sufficient](../guides/connecting.md), and ` + "`--cluster ID`" + ` makes sure that it belongs to the right cluster.
+[one node is sufficient](../getting-started/cluster.md#connect-with-an-address), and ` + "`--cluster ID`" + ` makes sure that it belongs to the right cluster.
 The environment variables ` + "`ARAKOON_CONFIG`" + `, ` + "`ARAKOON_CLUSTER`" + ` and ` + "`ARAKOON_ENDPOINTS`" + ` provide defaults
 for these flags. If none of them is set, the first of these files that exists is used:
 
@@ -51,7 +51,7 @@ If there is no such file either, the variables of ` + "`etcdctl`" + ` apply: ` +
 
 If the user's file and the machine's file belong to different clusters, you must choose one. Commands that work on
 a node's files, such as ` + "`restore`" + `, prefer the machine's file. A machine with
-[colocated clusters](../operations/several-clusters.md#select-a-cluster) has no default, so select one with ` + "`--cluster`" + `.
+[colocated clusters](../reference/several-clusters.md#select-a-cluster) has no default, so select one with ` + "`--cluster`" + `.
 
 The client authenticates with the certificate given by ` + "`--tls-cert`" + `, or otherwise with the one named in
 the configuration file. See [Security](../operations/security.md).
@@ -151,7 +151,7 @@ func page() string {
 		fmt.Fprintf(&b, "| `%s` | %s |\n", strings.TrimSpace(o.Name+" "+args), description)
 	}
 	fmt.Fprintf(&b, "\nThe following options are recognised but rejected with an error that suggests\n"+
-		"[an alternative](compatibility.md#command-line): %s.\n", strings.Join(unsupported, ", "))
+		"[an alternative](ocaml-compatibility.md#command-line): %s.\n", strings.Join(unsupported, ", "))
 	return b.String()
 }
 

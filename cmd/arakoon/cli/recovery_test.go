@@ -2,7 +2,6 @@ package cli
 
 import (
 	"maps"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -100,7 +99,6 @@ func TestRecovery_ALostMajority(t *testing.T) {
 		m.ok(machine, "rm -r data; mkdir data")
 	}
 	m.replayExcerpts("Recover from a survivor")
-	m.startService("m12")
 	m.awaitVotes()
 	m.survives("m12")
 }
@@ -326,14 +324,12 @@ func TestUnusableLog_StaysInPlaceWithoutAMajority(t *testing.T) {
 	require.Equal(t, "round\n", m.ok("m12", "arakoon get shape"))
 }
 
-func TestRecoveryPage_HasTheSectionsThatAlertsName(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/operations/recovery.md")
-	require.NoError(t, err)
-	alerts, err := os.ReadFile("../../../docs/deploy/alerts.yml")
-	require.NoError(t, err)
-	named := regexp.MustCompile(`"([^"]+)" in docs/operations/recovery.md`).FindAllStringSubmatch(string(alerts), -1)
-	require.NotEmpty(t, named)
-	for _, section := range named {
-		require.Contains(t, string(page), "\n## "+section[1]+"\n")
+func TestDocuments_HaveTheSectionsThatAlertsName(t *testing.T) {
+	alerts := readFile(t, "../../../docs/deploy/alerts.yml")
+	citations := regexp.MustCompile(`"([^"]+)" in (docs/\S+\.md)`).FindAllStringSubmatch(alerts, -1)
+	require.NotEmpty(t, citations)
+	for _, citation := range citations {
+		heading, page := citation[1], citation[2]
+		require.Contains(t, readFile(t, "../../../"+page), "## "+heading+"\n", page)
 	}
 }

@@ -356,7 +356,8 @@ func TestASecondRestoreWithABumpContinuesAtAHigherRevision(t *testing.T) {
 	m := s.members[0]
 	snapshot := s.saveSnapshot()
 	var previous int64
-	// The result used to grow with the time between etcdutl and the start.
+	// This is a regression test. The result used to grow with the time between the run of etcdutl and the
+	// start of the node.
 	for _, age := range []time.Duration{time.Minute, 0} {
 		s.kill()
 		s.restore(snapshot, s.members, "--bump-revision", "1000000000", "--mark-compacted")

@@ -241,8 +241,8 @@ func (s *site) requireKept() (id uint64) {
 	return id
 }
 
-// requireConverted checks a cluster that runs Arakoon, without writing to it. before holds the digests of the data
-// directories before the conversion.
+// requireConverted checks a cluster that runs Arakoon, without writing to it. The argument before holds the
+// digests of the data directories before the conversion.
 func (s *site) requireConverted(before []map[string]string) {
 	s.t.Helper()
 	require.NotEqual(s.t, s.etcdID, s.requireKept())

@@ -93,8 +93,8 @@ const allowed = "allowed"
 
 var refusals = []string{"permission denied", "user name is empty", "user name not found", "authentication failed"}
 
-// rights returns allowed or the reason for the refusal of many calls, which it spreads over the members. It also
-// returns the lists of users and roles.
+// rights makes many calls, which it spreads over the members. For each call, it returns the constant allowed or
+// the reason for the refusal. It also returns the lists of users and roles.
 func (s *securedSite) rights() map[string]string {
 	s.t.Helper()
 	results := map[string]string{}

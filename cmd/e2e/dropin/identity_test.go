@@ -100,7 +100,8 @@ func TestALostDiskRejoinsAtItsOwnURLUnlessItsTokenOrNameDiffers(t *testing.T) {
 
 func TestAnAddedMemberJoinsWithAnyTokenAndAnySpellingOfItsURL(t *testing.T) {
 	t.Parallel()
-	// added is the host in "member add", and advertised and listening are those in the member's own flags.
+	// The field added is the host in "member add". The fields advertised and listening are the hosts in the
+	// member's own flags.
 	for name, test := range map[string]struct{ token, added, advertised, listening string }{
 		"no token":           {"", "127.0.0.1", "127.0.0.1", "127.0.0.1"},
 		"another token":      {"other", "127.0.0.1", "127.0.0.1", "127.0.0.1"},

@@ -32,7 +32,7 @@ type installer struct {
 	// join is the option of "etcdctl member add" with which the second and third member are added. If it is empty,
 	// all members start together.
 	join string
-	// then runs once three members serve.
+	// The function in the field then runs once three members serve.
 	then func(*installation)
 }
 

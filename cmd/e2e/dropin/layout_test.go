@@ -21,7 +21,7 @@ func (m *member) memberDir(names ...string) string {
 	return filepath.Join(m.dir, "member", filepath.Join(names...))
 }
 
-// requirePlaceholder requires what scripts test to find out whether a member has data.
+// requirePlaceholder requires the files that scripts look for to find out whether a member has data.
 func (m *member) requirePlaceholder() {
 	m.t.Helper()
 	require.DirExists(m.t, m.memberDir("wal"))

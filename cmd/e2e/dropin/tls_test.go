@@ -188,7 +188,8 @@ func TestPeersMayShareCertificatesOfTheirOwnCA(t *testing.T) {
 	require.False(t, m.acceptsHello(named, "m1"))
 	require.Empty(t, httpStatus("--cacert", clientCA+".crt", "--cert", caller+".crt", "--key", caller+".key", m.clients+"/health"))
 
-	// A node's certificate could not add the first user. This one is no node's, because the CA of clients has issued it.
+	// A node's certificate could not add the first user. This certificate does not identify a node, because the CA of
+	// clients has issued it.
 	t.Setenv("ARAKOON_TLS_CA_CERT", clientCA+".crt")
 	t.Setenv("ARAKOON_TLS_CERT", named+".crt")
 	m.arakoon("user", "add", "m1")

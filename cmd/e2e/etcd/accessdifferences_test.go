@@ -175,8 +175,8 @@ func (x *exchange) usesForeignEmptyLease() bool {
 func (x *exchange) onlyOursDenies() bool { return x.ours.err == denied && x.theirs.err != denied }
 func (x *exchange) onlyEtcdDenies() bool { return x.theirs.err == denied && x.ours.err != denied }
 
-// repeatAsAdminIf repeats the call as an admin on the store that has denied it, if the condition is true, and returns
-// the condition. The stores then have the same state again, and the results must be equal.
+// repeatAsAdminIf returns its condition. If that is true, it first repeats the call as an admin on the store that has
+// denied it. The stores then have the same state again, and the results must be equal.
 func (x *exchange) repeatAsAdminIf(condition bool) bool {
 	d := x.test
 	switch {
@@ -218,7 +218,8 @@ func (x *exchange) watchRequests() (requests []*pb.WatchCreateRequest) {
 	return requests
 }
 
-// eraseReasons makes the reasons equal for which both stores have refused a watcher, if they match.
+// eraseReasons removes the difference between the reasons for which both stores have refused a watcher, if
+// those reasons match.
 func (x *exchange) eraseReasons(match func(r *pb.WatchCreateRequest, ours, theirs string) bool) (found bool) {
 	if x.theirs.err != "" || len(x.ours.messages) != len(x.theirs.messages) {
 		return false

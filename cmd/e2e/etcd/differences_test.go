@@ -19,7 +19,7 @@ import (
 
 // difference is a way in which the responses of Arakoon and etcd may differ.
 type difference struct {
-	// topic is the first column of the row that describes the difference in the etcd guide.
+	// topic is the first column of the row that describes the difference in docs/reference/etcd-api.md.
 	topic string
 	// example shows the difference in the state that prepareExamples and addUsers set up. It is a call or a
 	// func(*differential).
@@ -139,9 +139,9 @@ var keyDifferences = []difference{
 }
 
 // TestDifferential_GuideListsTheAllowedDifferences compares allowedDifferences with the table in
-// the etcd guide.
+// docs/reference/etcd-api.md.
 func TestDifferential_GuideListsTheAllowedDifferences(t *testing.T) {
-	guide, err := os.ReadFile(filepath.Join(harness.Root(t), "docs", "guides", "etcd.md"))
+	guide, err := os.ReadFile(filepath.Join(harness.Root(t), "docs", "reference", "etcd-api.md"))
 	require.NoError(t, err)
 	_, section, _ := strings.Cut(string(guide), "\n### Responses that differ\n")
 	section, _, _ = strings.Cut(section, "\n#")

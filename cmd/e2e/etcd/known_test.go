@@ -17,13 +17,13 @@ import (
 type groupKind string
 
 const (
-	// unlisted tests must pass.
+	// Tests of kind unlisted must pass.
 	unlisted groupKind = ""
-	// failing tests pass on etcd, and must fail on Arakoon.
+	// Tests of kind failing pass on etcd, and must fail on Arakoon.
 	failing groupKind = "fails"
-	// unreliable tests pass on etcd, and may have any result on Arakoon.
+	// Tests of kind unreliable pass on etcd, and may have any result on Arakoon.
 	unreliable groupKind = "varies"
-	// ignored tests do not pass reliably on etcd. They may have any result, and do not count.
+	// Tests of kind ignored do not pass reliably on etcd. They may have any result, and do not count.
 	ignored groupKind = "ignored"
 )
 

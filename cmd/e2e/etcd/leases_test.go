@@ -31,7 +31,7 @@ const (
 	atFollower memberRole = "follower"
 )
 
-// in returns a member that has the role.
+// The method in returns a member that has the role.
 func (r memberRole) in(t *testing.T, c cluster) int {
 	t.Helper()
 	if r == atMaster {

@@ -85,7 +85,7 @@ func (l login) addresses() []string {
 	return addresses
 }
 
-// only returns the settings for one of the members.
+// The method only returns the settings for one of the members.
 func (l login) only(member int) login {
 	l.urls = l.urls[member : member+1]
 	return l

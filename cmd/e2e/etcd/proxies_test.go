@@ -54,7 +54,7 @@ func (p tlsPair) gateway(t *testing.T, address string) *gateway {
 
 func TestProxiesGiveTheSameResultsAsInFrontOfEtcd(t *testing.T) {
 	p := startTLSPair(t)
-	page := readPage(t, "guides/proxies.md")
+	page := readPage(t, "guides/etcd.md")
 	const alpn = "alpn h2,http/1.1 check-alpn http/1.1"
 	for _, variant := range []struct {
 		name, program string

@@ -59,7 +59,8 @@ type userState struct {
 	hasUsers bool // whether the random calls include users
 	enabled  bool
 	admin    *tokenPair // noToken while access control is off
-	// valid holds the latest login of each user other than adminUser, and stale the latest logins that have ended.
+	// The field valid holds the latest login of each user other than adminUser. The field stale holds the latest
+	// logins that have ended.
 	valid, stale []*tokenPair
 	passwords    map[string]string // of the users that can log in, other than adminUser
 	passwordless map[string]bool   // users that were added with the option NoPassword

@@ -84,8 +84,8 @@ type principal struct {
 	password    string // for a new login on the etcd port
 	loginToken  string // from an earlier login on the etcd port
 	nativeToken string
-	// native and etcd list the allowed probes of each key space. A principal with a password or a token is probed only
-	// on the port that accepts it.
+	// The fields native and etcd list the allowed probes of each key space. A principal with a password or a token is
+	// probed only on the port that accepts it.
 	native, etcd string
 }
 

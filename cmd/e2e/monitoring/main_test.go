@@ -22,6 +22,8 @@
 //
 // TestWhatIfServed and TestWhatIfSite use the same browser for the simulator's page, and need only chromium.
 // The second one writes simulator.png for the README.
+//
+// TestSiteSearchFindsEmergencies searches the built documentation with Node.js, and needs no browser.
 package monitoring
 
 import (

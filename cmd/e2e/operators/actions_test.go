@@ -21,8 +21,8 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/e2e/internal/harness"
 )
 
-// A verb is one kind of action. In words, {1} and {2} stand for its machines, and {all} for a list of any length.
-// The error of do describes a command that has failed, which is no failure of the test.
+// A verb is one kind of action. In the field words, {1} and {2} stand for its machines, and {all} for a list of
+// any length. An error of the function do describes a command that has failed, and does not fail the test.
 type verb struct {
 	words string
 	do    func(s *site, m ...*machine) error
@@ -95,7 +95,7 @@ var verbs = map[string]verb{
 	"convert": {"Stop etcd, which has run until now, and start the binary under test", (*site).convert},
 }
 
-// found starts the initial cluster.
+// found creates and starts the initial cluster.
 func (s *site) found(form string) {
 	first := s.machines[:1]
 	if form == static {

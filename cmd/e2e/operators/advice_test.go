@@ -23,11 +23,12 @@ type step struct {
 	Commands, Nodes []string
 }
 
-// A reading is how an operator understands a step. The end of a sequence has already started every member that can be
-// started, so the operator takes the alternative that a step offers for the case that this fails.
+// A reading is an operator's interpretation of a step. At the end of a sequence, every member that can start is
+// already running. If a step advises starting a member, the operator therefore takes the step's alternative.
 type reading struct {
 	text *regexp.Regexp
-	// follow gets the submatches of text. It returns false if the step does not apply.
+	// The function follow receives the submatches of the pattern in the field text. It returns false if the
+	// step does not apply.
 	follow func(s *site, st step, match []string) bool
 }
 

@@ -38,9 +38,10 @@ var exclusions = map[string]string{
 type difference struct {
 	reason  string
 	section string // of the guarantees
-	// after lists actions, one of which the sequence must contain.
+	// The field after lists actions, of which the sequence must contain at least one.
 	after []string
-	// sign must match the output of arakoon status, or the end of the log of a member that does not serve.
+	// The field sign must match the output of arakoon status, or the end of the log of a member that does not
+	// serve.
 	sign *regexp.Regexp
 	// lostVotes requires that the actions have left no majority that can vote.
 	lostVotes bool

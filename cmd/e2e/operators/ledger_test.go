@@ -22,14 +22,14 @@ func (k keys) intersects(other keys) bool {
 	return false
 }
 
-// A disk is what the test knows about one data directory. Its zero value stands for an empty directory.
+// A disk holds the test's knowledge about one data directory. Its zero value stands for an empty directory.
 type disk struct {
 	holds keys // the updates that a client has read there. The directory may hold more.
 	// foreign is true if the operator has started the directory for another cluster, or although it was no member. It is
 	// final once the directory holds an update.
 	foreign bool
-	// outdated is true if the directory may have forgotten an update or a vote, and does not know it. It ends with a
-	// linearizable read.
+	// outdated is true if the directory may have forgotten an update or a vote, and does not know it. A linearizable
+	// read resets it.
 	outdated bool
 	// unreachable is true if no member could call the node at some time while the directory was empty.
 	unreachable bool
@@ -37,7 +37,7 @@ type disk struct {
 	accidental bool
 	// established is true once the node has reported its vote after a linearizable read.
 	established bool
-	// lacks holds the acknowledged updates that were missing from the last linearizable read.
+	// The field lacks holds the acknowledged updates that were missing from the last linearizable read.
 	lacks keys
 }
 
@@ -51,14 +51,15 @@ type update struct {
 	// copies has an entry for each directory of a voter that should hold the update. The entry is false while the actions
 	// have destroyed that copy.
 	copies map[string]bool
-	// contradicts holds the acknowledged updates that its cluster had lost when this one was sent. No history has both.
+	// The field contradicts holds the acknowledged updates that the cluster had lost when this update was sent. No
+	// history can contain both this update and one of those.
 	contradicts keys
 	// excuse is the exclusion of the guarantees under which the update may be lost, or empty.
 	excuse string
 }
 
-// A ledger judges safety, without reference to etcd. It follows all updates and directories, which it identifies by their
-// paths. It is safe for concurrent use.
+// A ledger checks safety, without reference to etcd. It follows all updates and directories, which it identifies by
+// their paths. It is safe for concurrent use.
 type ledger struct {
 	mu      sync.Mutex
 	updates []*update

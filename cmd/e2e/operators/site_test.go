@@ -230,7 +230,7 @@ func (s *site) empty(m *machine, part string) {
 	s.ledger.replace(m.usual.dir, &disk{})
 }
 
-// copyDir replaces the directory to by a copy of from, which may be missing.
+// copyDir replaces the target directory by a copy of the source directory, which may be missing.
 func (s *site) copyDir(from, to string) {
 	require.NoError(s.t, os.RemoveAll(to))
 	if _, err := os.Stat(from); err == nil {

@@ -91,7 +91,7 @@ func TestRecoveredClusterServesOnlyOnceAMajorityHasTheData(t *testing.T) {
 	})
 }
 
-// The test follows "Loss of the first node" in docs/operations/recovery.md.
+// The test follows "Loss of the first node" in docs/reference/recovery-details.md.
 func TestAdviceLeadsToAWorkingClusterIfTheSurvivorIsLostDuringTheCopy(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
@@ -135,7 +135,8 @@ func TestAdviceNamesTheOnlyNodeWithACopyIfTheSurvivorIsLost(t *testing.T) {
 	})
 }
 
-// recoverCutOffNode recovers node2 while the others do not respond. These then acknowledge another update.
+// recoverCutOffNode recovers node2 while the other nodes do not respond. Those nodes then acknowledge another
+// update.
 func (c *cluster) recoverCutOffNode() {
 	c.t.Helper()
 	c.waitEqual()

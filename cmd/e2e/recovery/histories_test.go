@@ -54,7 +54,7 @@ func (c *cluster) waitStopped(nodes ...string) {
 // history is one of the conflicting histories in the output of "arakoon status".
 type history struct {
 	nodes []string
-	// survivor is the node on which command keeps this history.
+	// survivor is the node on which the operator must run the command to keep this history.
 	survivor string
 	command  []string
 }

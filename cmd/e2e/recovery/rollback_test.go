@@ -25,7 +25,7 @@ var (
 // rollback describes how two of three machines return to a snapshot and then accept new updates,
 // while the third one keeps the original history.
 type rollback struct {
-	// original and stale are the numbers of updates in the two histories after the snapshot.
+	// The fields original and stale are the numbers of updates in the two histories after the snapshot.
 	original, stale int
 	// collapse removes the entries in which the histories differ from all logs.
 	collapse bool

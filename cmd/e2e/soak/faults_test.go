@@ -266,8 +266,8 @@ func (s *soak) replaceWithEtcdCalls(old string) {
 	require.ElementsMatch(s.t, s.Names(), slices.Collect(maps.Keys(s.listMembers(admin))), "etcd's member list")
 }
 
-// callMembers repeats a change of the members until it succeeds. The error done reports that the change
-// has already been made, and is accepted only after an attempt whose outcome is unknown.
+// callMembers repeats a change of the members until it succeeds. The argument done is the error that reports
+// that the change has already been made, and is accepted only after an attempt whose outcome is unknown.
 func (s *soak) callMembers(admin *session, done error, request func(context.Context) error) {
 	s.t.Helper()
 	unknown := false

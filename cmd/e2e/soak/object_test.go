@@ -60,8 +60,8 @@ func readThroughWatch(ctx context.Context, s *session) error {
 	return errors.Join(err, violation)
 }
 
-// watchUntil returns the events of the object from the revision first on that arrive before a progress notification of
-// at least the revision last.
+// watchUntil watches the object from a first revision. It returns the events that arrive before a progress
+// notification reaches the last revision.
 func watchUntil(ctx context.Context, client pb.WatchClient, first, last int64) (events []*mvccpb.Event, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

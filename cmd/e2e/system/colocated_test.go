@@ -10,9 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const colocatedPage = "operations/several-clusters.md"
+const colocatedPage = "reference/several-clusters.md"
 
-// The commands of docs/operations/several-clusters.md run unchanged under systemd. The clusters return after a
+// The commands of docs/reference/several-clusters.md run unchanged under systemd. The clusters return after a
 // power cut, and the one with the locality rule loses no acknowledged write with a datacentre.
 func TestColocatedClustersSurviveARestartAndTheLossOfADatacentre(t *testing.T) {
 	s := newDebianSite(t, currentDeb(t))

@@ -178,8 +178,8 @@ func previousDeb(t *testing.T) string {
 	return buildDeb(t, binary, "0.0.1", "git archive "+harness.PreviousRelease+" docs LICENSE")
 }
 
-// buildDeb packages a binary with the files that the shell command archive writes. The manual page and the
-// completions are empty, because .ci/package tests those.
+// buildDeb packages a binary with the files that the shell command in the argument archive writes. The manual
+// page and the completions are empty, because .ci/package tests those.
 func buildDeb(t *testing.T, binary, version, archive string) string {
 	nfpm := harness.Build(t, harness.Program{
 		Dir:     harness.FromRoot(t, "docs/deploy/tools"),

@@ -37,7 +37,8 @@ control off.`,
 	return c
 }
 
-// userRevokeCommand returns a hidden command that names the real ones. The most similar name is "remove".
+// userRevokeCommand returns the hidden command "revoke", which only lists the commands that the operator may
+// have meant. The automatic suggestion would be the most similar name, which is "remove".
 func userRevokeCommand() *cobra.Command {
 	return &cobra.Command{Use: "revoke", Hidden: true, DisableFlagParsing: true, RunE: func(*cobra.Command, []string) error {
 		return term.UsageErrorf("user has no subcommand revoke. To revoke the certificates of a user, " +

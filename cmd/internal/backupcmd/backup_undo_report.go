@@ -12,7 +12,7 @@ import (
 // maxExamples is the number of keys that the report of an undo names for each undoGroup.
 const maxExamples = 3
 
-// undoGroup holds the keys that the same users have changed, and to which an undo does the same.
+// undoGroup holds keys that were changed by the same users, and that the undo treats in the same way.
 type undoGroup struct {
 	action  bulk.Action
 	authors []string

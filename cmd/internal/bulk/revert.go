@@ -97,8 +97,8 @@ func (r Reverter) revertBatch(ctx context.Context, items []item, keys []*changel
 	return err
 }
 
-// decide returns the outcome for k. current is nil if the key is absent, and ended reports whether the lease
-// that the key had before the mistake has ended.
+// decide returns the outcome for k. The argument current is nil if the key is absent, and the argument ended
+// indicates whether the lease that the key had before the mistake has ended.
 func (r Reverter) decide(k *changelist.Reversal, current *mvcc.Entry, ended bool) Outcome {
 	switch conflict := k.Conflict(current); {
 	case k.IsUndone(current):

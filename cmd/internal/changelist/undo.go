@@ -186,9 +186,9 @@ func copyIf(exists bool, e mvcc.Entry) *mvcc.Entry {
 	return &mvcc.Entry{Value: bytes.Clone(e.Value), Lease: e.Lease, ModRevision: e.ModRevision}
 }
 
-// deletion treats a later deletion as a change even if the key was absent. Otherwise the undo would bring
-// back a key that a client has deleted on purpose. A mere repetition of the mistake by the same user does
-// not count.
+// deletion records a later deletion. It counts as a change even if the key was absent. Otherwise the undo
+// would bring back a key that a client has deleted on purpose. A mere repetition of the mistake by the same
+// user does not count.
 func (p *planner) deletion(cause kvstore.Cause, inMVCC bool, s mvcc.Span) {
 	// A user who has changed no key has no part in the mistake, and the operator is not asked about that user.
 	if p.isMistake(cause, inMVCC) && slices.Contains(p.Authors, p.update.Author()) {

@@ -17,8 +17,8 @@ import (
 const canStopInterval = 200 * time.Millisecond
 
 // waitCanStop waits until the named node can be stopped safely. It returns the reason if ctx is done first, or if the
-// cluster always requires the node. Unless patient is set, it waits no longer than "arakoon status" for a voter
-// that does not respond.
+// cluster always requires the node. Unless the argument patient is true, it waits no longer than "arakoon status" for
+// a voter that does not respond.
 func waitCanStop(ctx context.Context, c *client.Client, cfg *config.Config, name string, patient bool) error {
 	start := time.Now()
 	var why error

@@ -97,8 +97,9 @@ func ClientConfig(a *term.App) (*config.Config, error) {
 	if err != nil || cfg.ClusterID != "" && len(cfg.Endpoints) == 0 {
 		return cfg, err
 	}
-	// A login is valid in one cluster, so the endpoints of another one refuse to identify themselves. They do respond to
-	// a caller that knows their cluster ID. A report on one of two clusters could otherwise hide that they are split.
+	// A login is valid in only one cluster, so the endpoints of another cluster refuse to identify themselves. They do
+	// respond to a caller that knows their cluster ID, so that ID is used. A report on only one of two clusters could
+	// otherwise hide a split.
 	if cfg.Login != nil && cfg.ClusterID == "" && len(cfg.Endpoints) > 1 {
 		first := *cfg
 		if err := discover(a, &first); err != nil {

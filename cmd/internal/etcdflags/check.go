@@ -48,8 +48,9 @@ func (s *settings) examineDirectory() startup.Directory {
 	return d
 }
 
-// hasFlatFiles reports whether the data directory itself holds files of the node. Anything named "member" but a
-// directory counts as one. That includes a link to a missing volume, which offline.LockOutEtcd refuses.
+// hasFlatFiles reports whether the data directory itself holds files of the node. An entry named "member"
+// counts as such a file unless it is a directory. That includes a link to a missing volume, which
+// offline.LockOutEtcd refuses.
 func (s *settings) hasFlatFiles() bool {
 	member := filepath.Join(s.dataDir(), recovery.EtcdDir)
 	_, err := os.Lstat(member)
@@ -92,8 +93,8 @@ func (s *settings) startupConfig(cfg *config.Config) startup.Config {
 	}
 }
 
-// beforeStart carries out the decision of package startup, and changes cfg accordingly. ready is nil, or must be
-// called once the node is ready.
+// beforeStart carries out the decision of package startup, and changes cfg accordingly. If the result ready is
+// not nil, it must be called once the node is ready.
 func (s *settings) beforeStart(a *term.App, cfg *config.Config, log *slog.Logger) (ready func() error, err error) {
 	ctx := cmp.Or(a.Ctx, context.Background())
 	home, err := osdisk.New(s.dataDir())
@@ -179,8 +180,9 @@ func (s *settings) setFilesAside(cfg *config.Config, log *slog.Logger) error {
 	return errors.Join(replica.RenameAside(files, suffix), lock.Unlock())
 }
 
-// useSpelling makes the node, whose address is own, advertise the hosts of the recorded address instead, unless
-// the cluster recognizes its own. The cluster resolves no names.
+// useSpelling makes the node advertise its hosts as they are spelled in the recorded address, unless the
+// cluster already recognizes the node's own address. This is necessary because the cluster compares addresses
+// without resolving names.
 func useSpelling(n *config.Node, own, recorded string) {
 	if a, err := address.Parse(recorded); err == nil && recorded != "" && !address.SameEndpoint(own, recorded) {
 		n.IPs = slices.Clone(a.IPs)
@@ -219,7 +221,7 @@ func explainConversion(err error, dir string, home disk.Disk) error {
 	state := "Nothing was changed"
 	switch begun, _ := recovery.Converting(home); { // the directory was readable a moment ago
 	case server.ExamineDataDir(dir).EtcdData == "":
-		state = "The conversion has begun, and docs/guides/etcd-binary.md explains how to go back to etcd"
+		state = "The conversion has begun, and docs/getting-started/switch-from-etcd.md explains how to go back to etcd"
 	case begun:
 		state = "etcd can still start on the directory"
 	}

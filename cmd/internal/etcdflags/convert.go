@@ -27,8 +27,8 @@ import (
 const (
 	// probeInterval is the time between two rounds of probes.
 	probeInterval = 200 * time.Millisecond
-	// refusalDelay is the time for which a member that refuses still responds to probes. Without it, the other
-	// members would wait for its offer instead of refusing too.
+	// refusalDelay is the time for which a member keeps responding to probes after it has refused the
+	// conversion. Without it, the other members would wait for its offer instead of refusing too.
 	refusalDelay = 10 * probeInterval
 	// reportInterval is the time after which a waiting or converting node repeats its state in the log.
 	reportInterval = 10 * time.Second
@@ -101,7 +101,8 @@ func (c *conversion) run(ctx context.Context) error {
 }
 
 // checkVolumes returns an error if renaming etcd's directory at path would not set its data aside for good. A mount
-// point cannot be renamed. One within the directory can, but the next boot would mount etcd's files among the node's.
+// point cannot be renamed. A mount point within the directory moves with it, but the next boot would mount etcd's
+// files among the node's files again.
 func checkVolumes(path string) error {
 	if target, err := os.Readlink(path); err == nil {
 		return remedy.Wrap(fmt.Errorf("%s is a link to %s, and the converted data would not be on that volume",
@@ -171,7 +172,7 @@ func describeWait(v recovery.Verdict, restored bool) string {
 	if !v.Missing[0].IsMember {
 		return "looking for the nodes that --initial-cluster lists and the restored directory does not: " + missing
 	}
-	next := "if a member or its disk is lost, stop that member first, go back to etcd as in docs/guides/etcd-binary.md, and remove or replace it there"
+	next := "if a member or its disk is lost, stop that member first, go back to etcd as in docs/getting-started/switch-from-etcd.md, and remove or replace it there"
 	if restored {
 		next = "stop any member that runs with an empty directory, and restore the same snapshot on every member. If a machine " +
 			"is not available, restore the snapshot again with an --initial-cluster that lists only the others, and add that member later"

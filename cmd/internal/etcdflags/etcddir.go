@@ -58,8 +58,9 @@ func (s *settings) readEtcdDir(
 
 const repairEtcd = "start etcd again, and replace this member if it fails too"
 
-// useMembers replaces the other nodes of cfg by etcd's members, among which the local one has the index self.
-// etcd ignores --initial-cluster once it has data, so that flag may be outdated or missing.
+// useMembers replaces the other nodes of cfg by etcd's members, of which the local member is at the index in
+// the argument self. etcd ignores --initial-cluster once it has data, so that flag may be outdated or
+// missing.
 func (s *settings) useMembers(cfg *config.Config, members []etcdsnapshot.Member, self int) {
 	const cluster = "initial-cluster"
 	cfg.Nodes = cfg.Nodes[:1:1]

@@ -129,7 +129,8 @@ func (s *settings) list(name string) []string {
 	return strings.FieldsFunc(s.get(name), func(r rune) bool { return r == ',' || r == ' ' })
 }
 
-// names is like list, but an element may contain spaces, and in a configuration file commas too.
+// The method names is like list, but an element may contain spaces. In a configuration file, it may also
+// contain commas.
 func (s *settings) names(name string) []string {
 	if elements, found := s.lists[name]; found {
 		return elements

@@ -13,8 +13,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
-// Stopped specifies a stopped member to a command, in place of a configuration file. The variables of the
-// environment complete it, as they do for a node.
+// Stopped identifies a stopped member for a command that has no configuration file. Environment variables
+// supply the remaining settings, as they do for a running node.
 type Stopped struct {
 	DataDir string   // overrides the data directory in Flags and in the environment
 	Flags   []string // etcd's flags
@@ -63,7 +63,8 @@ func (m Stopped) Initial() (*config.Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	// A member that lacked the others by mistake would serve at once, and nobody would ask whether they are running.
+	// If the other members were omitted by mistake, the new cluster would serve at once, without any check of
+	// whether they are still running.
 	if !s.changed("initial-cluster") {
 		return nil, term.UsageErrorf("the members of the new cluster are unknown. Next: append -- and the flags of this " +
 			"member, or set its ETCD_ variables. --initial-cluster must list every member, even if there is only one")

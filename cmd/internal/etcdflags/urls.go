@@ -160,8 +160,8 @@ func (s *settings) translateMembers(cfg *config.Config, m machine) {
 	s.completeMembers(cfg)
 }
 
-// reconcilePeerURLs sets the peer address of the node self, which is that of --initial-advertise-peer-urls, if its
-// entry in --initial-cluster differs.
+// reconcilePeerURLs sets the peer address of the local node if its entry in --initial-cluster differs from
+// --initial-advertise-peer-urls.
 //
 // As in etcd, the entry identifies an empty node. A pod often has a lasting name there and its current IP address in the
 // other flag, and must be recognized after the loss of both its disk and that address. A node with data moves by
@@ -183,8 +183,8 @@ func (s *settings) reconcilePeerURLs(self, listed *config.Node, alone bool, m ma
 		self.IPs = entry.IPs
 		self.MessagingPort = entry.MessagingPort
 	case agree, samePort && address.IsName(entry.IPs[0]) && !address.IsName(self.IPs[0]):
-		// The node may have moved, or the name may not lead to its new IP address yet. A node that lists only itself needs
-		// both too, because it takes itself for a copy unless one of them is in its log.
+		// The node may have moved, or the name may not lead to its new IP address yet. A node that lists only itself
+		// also needs both addresses, because it considers itself a copy unless its log records one of them.
 		others := slices.DeleteFunc(self.IPs, func(host string) bool { return slices.Contains(entry.IPs, host) })
 		self.IPs = slices.Concat(entry.IPs, others)
 	}

@@ -219,9 +219,11 @@ func (r *recoverReport) permitEarlier(ctx context.Context) error {
 	return r.result.Permit(r.responses)
 }
 
-// repeated returns the earlier run that this one would merely repeat, or nil. A clone of unstarted
-// files is a new request, unless they already are a clone at these addresses. So is a run that adds or omits
-// --alone, which also helps a waiting node without an admin port.
+// repeated returns the earlier run that this run would merely repeat, or nil.
+//
+// Cloning files that have never been started is not a repetition, unless they already are a clone at these
+// addresses. Adding or omitting --alone is not a repetition either, so an operator can use that flag to
+// release a waiting node that has no admin port.
 func (r *recoverReport) repeated() *recovery.Result {
 	earlier := r.plan.Unstarted()
 	if earlier != nil && len(earlier.Genesis.Returning) > 0 && r.flags.alone != (earlier.Genesis.Awaited == 0) {

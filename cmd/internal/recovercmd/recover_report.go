@@ -59,7 +59,8 @@ func (r *recoverReport) print() error {
 	return w.Flush()
 }
 
-// holdWarnings states what becomes of a hold of the protocol version. c is nil if the contents are unknown.
+// holdWarnings returns the warnings about a held protocol version after the recovery. c is nil if the
+// contents are unknown.
 func holdWarnings(cfg *config.Config, c *recovery.Contents) []string {
 	if c == nil {
 		return nil
@@ -424,8 +425,9 @@ func describeLoss(l kvstore.Loss) string {
 	return cmp.Or(strings.Join(parts, ", and "), "part of the etcd history or indexes, but no keys")
 }
 
-// stayOff returns the voters that could continue the old branch without the survivor. A running node is
-// no such voter, because it either has stopped for good or has no master and is fenced when the survivor starts.
+// stayOff returns the voters that must stay off, because they could continue the old branch without the
+// survivor. Running nodes are omitted. Such a node has either stopped for good, or has no master and is fenced
+// when the survivor starts.
 func (r *recoverReport) stayOff() []string {
 	voters := r.plan.Voters()
 	switch earlier := r.plan.Unstarted(); {

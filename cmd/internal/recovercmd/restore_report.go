@@ -181,7 +181,7 @@ func revocationCommand(change command.UserChange) string {
 	}
 }
 
-// etcdctlCommandLine returns the command that takes a role from a user, or a permission from a role.
+// etcdctlCommandLine returns the command that revokes a role from a user, or a permission from a role.
 func etcdctlCommandLine(c command.AuthCall) string {
 	name := "etcdctl " + c.Op.String()
 	if c.Permission.End == "\x00" {

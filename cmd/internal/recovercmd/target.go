@@ -40,8 +40,8 @@ func (t *target) addTo(c *cobra.Command) {
 // operands returns the arguments of the command without etcd's flags.
 func (t *target) operands(args []string) []string { return args[:len(args)-len(t.member.Flags)] }
 
-// load returns the configuration, and sets t.name if that has only one local node. translate returns the configuration of
-// a member with etcd's flags.
+// load returns the configuration, and sets t.name if that has only one local node. The function translate returns the
+// configuration of a member with etcd's flags.
 func (t *target) load(a *term.App, translate func() (*config.Config, error)) (*config.Config, error) {
 	given := t.member.DataDir != "" || len(t.member.Flags) > 0
 	switch path := connect.ConfigPath(a); {

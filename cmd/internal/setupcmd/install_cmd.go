@@ -183,8 +183,9 @@ func withInstallAdvice(err error) error {
 	return err
 }
 
-// checkCanStart returns an error if unit would not run node n as owner. An empty unit stands for a background
-// process, which root must not start beside systemd, because the node would be missing after the next reboot.
+// checkCanStart returns an error if unit would not run node n as owner. If unit is empty, the node would run
+// as a background process. On a machine with systemd, root must not start it that way, because the node would
+// be missing after the next reboot.
 func checkCanStart(cfg *config.Config, n *config.Node, owner *bundle.Owner, unit string) error {
 	if unit == "" && systemd.Running() && os.Geteuid() == 0 {
 		return fmt.Errorf("--start: no systemd service reads %s, so the node would not return after a crash or a reboot. "+

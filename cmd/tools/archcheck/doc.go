@@ -19,9 +19,10 @@
 //	commands.go      how commands load the configuration and write files
 //	packages.go      package comments, and the location of main packages
 //	readingorder.go  a package has one reading order, which names all of its source files
-//	readmes.go       each top-level code directory has a short README
+//	readmes.go       each top-level code directory has a short README, and the scripts have an index
 //	citations.go     references to files, directories, tests, make targets and headings
 //	limits.go        each limit in the documentation has a test
+//	bugs.go          the published number of bugs equals the length of their list
 //	words.go         text that must not be committed, and words that are reserved for one meaning
 //
 // The code that runs them:

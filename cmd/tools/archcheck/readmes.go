@@ -48,3 +48,17 @@ func checkReadme(dir string, tree []*source) []finding {
 	}
 	return all
 }
+
+// scriptIndex describes the scripts in its directory.
+const scriptIndex = ".ci/README.md"
+
+// checkScriptIndex reports the scripts to which scriptIndex does not link.
+func checkScriptIndex(tree []*source) (all []finding) {
+	index := textOf(tree, scriptIndex)
+	for _, s := range tree {
+		if s.Dir() == path.Dir(scriptIndex) && s.Path != scriptIndex && !strings.Contains(index, "]("+path.Base(s.Path)+")") {
+			all = append(all, finding{scriptIndex, 1, "readme", s.Path + " is missing: add a row with its purpose and its callers"})
+		}
+	}
+	return all
+}

@@ -20,3 +20,11 @@ func TestReadmeMustBeShortAndLinkToEverySubdirectory(t *testing.T) {
 	requireOneFinding(t, check("[tlog](tlog.go) and [le](internal/le)"), "core/tlog is missing")
 	requireOneFinding(t, checkReadme("core", code), "core/README.md:1: readme: the file is missing")
 }
+
+func TestTheIndexMustLinkToEveryScript(t *testing.T) {
+	check := func(index string) []finding {
+		return checkScriptIndex([]*source{snippet(t, ".ci/site", ""), snippet(t, ".ci/site-docs", ""), snippet(t, scriptIndex, index)})
+	}
+	require.Empty(t, check("[site](site) [site-docs](site-docs)"))
+	requireOneFinding(t, check("site [site-docs](site-docs)"), ".ci/site is missing")
+}

@@ -80,7 +80,7 @@ const (
 	// imports and cites other projects, so only the check for forbidden words applies to it.
 	etcdTests = e2eTests + "/etcd"
 	// libraryTests is the directory of the tests of other libraries under the simulator. It is a separate module
-	// to which the same applies.
+	// that gets the same exemptions as etcdTests.
 	libraryTests = etcdSim + "/libraries"
 	// releaseTools is the directory of a separate module that pins the versions of the release
 	// tools.
@@ -128,6 +128,16 @@ func newSource(fset *token.FileSet, name, text string) (*source, error) {
 	return s, err
 }
 
+// textOf returns the text of the named file, or "" if the tree has no such file.
+func textOf(tree []*source, name string) string {
+	for _, s := range tree {
+		if s.Path == name {
+			return s.Text
+		}
+	}
+	return ""
+}
+
 func isText(name string) bool {
 	switch filepath.Ext(name) {
 	case ".go", ".md", ".tla", ".cfg", ".ini", ".sh", ".mod", ".txt", ".yml", ".yaml":
@@ -164,7 +174,9 @@ func checkTree(root string) ([]finding, error) {
 	for _, dir := range codeDirs {
 		all = append(all, checkReadme(dir, tree)...)
 	}
+	all = append(all, checkScriptIndex(tree)...)
 	all = append(all, checkLimitRows(tree)...)
+	all = append(all, checkBugCounts(tree)...)
 	c, err := newRepoIndex(root, tree)
 	if err != nil {
 		return nil, err

@@ -29,6 +29,13 @@ const simulatorPlaceholder = `# Simulator
 Run a cluster in your browser: write a key, crash nodes, partition the network, and inject a bug.
 `
 
+// repositoryOnly lists the pages for maintainers, which would crowd the navigation and the search results of the site.
+var repositoryOnly = []string{
+	"docs/internals/test-log.md",
+	"docs/reference/fuzz-report.md",
+	"docs/reference/simulator-options.md",
+}
+
 var imageTypes = []string{".png", ".svg", ".jpg", ".gif", ".webp"}
 
 // sitePath returns the path in the site of a file of the repository, or "" if the site does not include the file.
@@ -39,7 +46,7 @@ func sitePath(source string) string {
 		return "index.html"
 	case source == indexPage:
 		return "contents.html"
-	case !inDocs || strings.HasPrefix(source, settingsDir+"/"):
+	case !inDocs || strings.HasPrefix(source, settingsDir+"/") || slices.Contains(repositoryOnly, source):
 		return ""
 	case path.Ext(name) == ".md":
 		return strings.TrimSuffix(name, ".md") + ".html"

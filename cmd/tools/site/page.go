@@ -17,6 +17,9 @@ import (
 // maxDescription is the length in bytes beyond which the description of a page is cut off.
 const maxDescription = 200
 
+// scenarioDir holds the scenarios that are built into the simulator. On the site, a link to one of these files runs it.
+const scenarioDir = "sim/internal/whatif/tour"
+
 // adaptFile applies adapt to a file.
 func (p project) adaptFile(source, name string) error {
 	data, err := os.ReadFile(name)
@@ -103,6 +106,9 @@ func (p project) rewriteLink(n *html.Node, source, toRoot string) error {
 		setAttribute(n, key, u.String())
 	case is(n, "img"):
 		return fmt.Errorf("the image %s is not part of the site\n  next: move it to docs/images", target)
+	case path.Dir(target) == scenarioDir:
+		name := strings.TrimSuffix(path.Base(target), ".scenario")
+		setAttribute(n, key, toRoot+simulatorPage+"#run="+name)
 	case p.url != "":
 		u.Path = path.Join("/blob", p.commit, target)
 		setAttribute(n, key, p.url+u.String())

@@ -23,6 +23,7 @@ func exampleProject(url string) project {
 		"README.md":                 "# Home",
 		"docs/README.md":            "## Guides\n\n* [A](guides/a.md): text.\n",
 		"docs/guides/a.md":          "# A",
+		repositoryOnly[0]:           "# For maintainers",
 		"docs/images/simulator.png": "",
 		"docs/images/other.png":     "",
 		"docs/deploy/alerts.yml":    "",

@@ -17,8 +17,8 @@ import (
 // would give the same result.
 const checkedSum = "checked.sum"
 
-// proofPrefix starts the names of the proved module and of its tie. The fingerprint omits them,
-// because no model of the short tier reads them.
+// proofPrefix starts the names of the proved module and of the module that connects it to the bounded models.
+// The fingerprint omits them, because no model of the short tier reads them.
 const proofPrefix = "TLogProof"
 
 // fingerprintInputs returns a hash of everything that determines the results of the models: the

@@ -5,7 +5,6 @@ arch: ${ARCH}
 section: database
 priority: optional
 maintainer: The Arakoon authors
-homepage: https://github.com/openvstorage/arakoon-go
 license: Apache-2.0
 description: |-
   distributed key-value store that puts consistency first

@@ -135,8 +135,8 @@ func (m *Map) descend(key string) {
 // longRun is the length from which a run is expected to continue.
 const longRun = maxKeys / 3
 
-// splitPoint returns the number of keys that the full node n keeps when it is split to add key. A long run
-// of ascending keys never returns to a leaf, so it would leave half of each leaf unused if it were split evenly.
+// splitPoint returns the number of keys that the full node n keeps when it is split to add key. A long run of
+// ascending keys never returns to a leaf, so an even split would leave half of each leaf unused.
 func (m *Map) splitPoint(n *node, key string) int {
 	if m.run < longRun || !n.leaf() {
 		return maxKeys / 2

@@ -105,7 +105,8 @@ func (n *node) slot(key string, keep func(string) string) (value *uint64, added 
 	return &n.values[i], !found
 }
 
-// splitChild moves all but the first kept keys of child i into a new child at index i+1.
+// splitChild splits child i. The argument kept is the number of keys that stay, and the other keys move to a
+// new child at index i+1.
 func (n *node) splitChild(i, kept int) {
 	left := n.ownChild(i)
 	left.forgetSum()

@@ -13,7 +13,7 @@ package sorted
 type Map[K, V any] interface {
 	Len() int
 	Get(key K) (value V, found bool)
-	// GetAt returns the entry that has index smaller keys before it.
+	// GetAt returns the entry at the given position in ascending order, counting from 0.
 	GetAt(index int) (key K, value V, found bool)
 	Set(key K, value V) (previous V, replaced bool)
 	Delete(key K) (previous V, found bool)

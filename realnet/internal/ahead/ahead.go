@@ -11,8 +11,9 @@ import (
 // that a store loads together. A Reader holds at most two batches, each of which can exceed this size by one piece.
 const BatchBytes = 8 << 20
 
-// minProcessors is the number of processors from which the stages overlap. If they occupied all processors, the Go
-// runtime would poll the network only every 10 ms, which tripled the latency of requests during a backup.
+// minProcessors is the minimum number of processors for running the stages concurrently. If they occupied all
+// processors, the Go runtime would poll the network only every 10 ms, which tripled the latency of requests during
+// a backup.
 const minProcessors = 3
 
 // Reader returns the pieces of a producer in order.

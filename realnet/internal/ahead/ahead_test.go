@@ -9,7 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// numbered produces the given number of pieces and then end. The length of a piece reveals its number.
+// numbered produces the given number of pieces and then the error in the argument end. The length of a piece
+// reveals its number.
 func numbered(pieces int, end error, calls *int) func() ([]byte, error) {
 	memory := make([]byte, BatchBytes)
 	return func() ([]byte, error) {

@@ -19,7 +19,7 @@ type Conn struct {
 	Identity  certs.Identity
 	// Certificate holds the fingerprints of Identity, if that is verified.
 	Certificate command.Certificate
-	// IgnoredByEtcd is true if the certificate is verified, but etcd would not take a user's name from it.
+	// IgnoredByEtcd is true if the certificate is verified, but etcd would not use it to identify a user.
 	IgnoredByEtcd bool
 	// Unverified is the reason why the client's certificate failed verification. It is nil if the
 	// certificate is valid or the client presented none.

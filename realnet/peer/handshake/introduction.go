@@ -67,7 +67,8 @@ type Listing struct {
 	HasMaster bool   // the dialler is a voter that knows a master
 }
 
-// hasListing takes the place of the refusal in the introduction of a dialler if a Listing follows the address.
+// hasListing indicates that a Listing follows the address in a dialler's introduction. It occupies the
+// position that otherwise holds a refusal.
 const hasListing = 0x80
 
 // TokenHash is the SHA-256 hash of a secret token. The zero value means that there is no token.

@@ -53,9 +53,9 @@ func ReadOrigin(src io.Reader) (o Origin, err error) {
 	return Origin{Proof: [16]byte(b), Exceeds: Fingerprint(b[len(o.Proof):])}, nil
 }
 
-// AppendSuccessor appends the response to an Origin. g is the listener's genesis if the dialler
-// belongs to one of its ancestors, and nil otherwise. quiet states that the listener holds no update since
-// that genesis, and needs protocol version 9.
+// AppendSuccessor appends the response to an Origin. g is the listener's genesis if the dialler belongs to
+// one of its ancestors, and nil otherwise. The argument quiet is true if the listener holds no update since
+// that genesis. It requires protocol version 9.
 func AppendSuccessor(dst []byte, g *core.Genesis, quiet bool) []byte {
 	switch {
 	case g == nil:

@@ -14,7 +14,7 @@ type votes struct {
 	All    int // total number of voters
 	Left   int // number of voters that are reachable and able to vote
 	Needed int // size of a majority, the minimum for elections and updates
-	// Without lists the voters that cannot vote, each with the reason.
+	// The field Without lists the voters that cannot vote, each with the reason.
 	Without   []string
 	undecided *core.Undecided
 }

@@ -241,8 +241,8 @@ func (s *session) recordUpdate(c *Call, now time.Time) {
 		Sent: c.responseBytes, Took: now.Sub(c.receivedAt), Working: c.response.Working})
 }
 
-// countRead is like countUpdate for one of a batch of reads that began at the time from. The caller sets the fields Sent
-// and Working of usage.
+// countRead is like countUpdate for one read of a batch. The argument from is the time at which the batch began. The
+// caller must set usage.Sent and usage.Working.
 func (s *session) countRead(r *wire.Request, a *command.QueryResult, usage *guard.Request, from time.Time, batch int) {
 	now := time.Now()
 	usage.Operation = r.Op.String()

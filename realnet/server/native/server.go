@@ -139,8 +139,8 @@ func (v *Server) Start() {
 const MsgStopping = "the node is stopping"
 
 // Drain closes the listeners, ends the watches, refuses further updates, and closes the connections that wait for no
-// response. It reports whether that applies to all of them. The caller should repeat it until it does, and must
-// then call Close.
+// response. It reports whether all connections have received their responses. The caller should repeat the call
+// until it returns true, and must then call Close.
 func (v *Server) Drain() bool {
 	v.drain()
 	v.closeListeners()

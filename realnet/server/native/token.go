@@ -14,7 +14,8 @@ import (
 // sessionToken is the token from the prologue of a session. A user's token identifies a client that has no
 // certificate, such as the operator of a cluster without TLS. The token of a login on the etcd port identifies any client.
 //
-// A session whose certificate may not identify its user (see backend.CertificateUser) has one too, even if it is empty.
+// A session also has a sessionToken, possibly with an empty token, if its certificate might not identify a user (see
+// backend.CertificateUser).
 type sessionToken struct {
 	text string
 	// At most one of these fields is set, if the token identifies the user of the session.
@@ -24,7 +25,7 @@ type sessionToken struct {
 	checked *auth.Policy // the last policy under which the session had its user
 }
 
-// userIn returns the user of a new session with the given token, and the token as that session needs it.
+// userIn returns the user of a new session with the given token, and the sessionToken for that session.
 func (s *session) userIn(policy *auth.Policy, token string) (string, *sessionToken) {
 	t := &sessionToken{text: token, checked: policy}
 	conn := tlslistener.Describe(s.nc)
@@ -59,7 +60,7 @@ func (s *session) claimsProgram(policy *auth.Policy, token string) bool {
 		s.server.backend.Status().Protocol.Version >= command.ProgramSince
 }
 
-// provesProgram reports whether token belongs to the program around a node of this cluster.
+// provesProgram reports whether token belongs to the program that embeds a node of this cluster.
 //
 // With TLS, the client must also have the certificate of that node. A program presents its token to every node
 // that it knows, and a removed node could otherwise replay it.

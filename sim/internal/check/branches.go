@@ -15,8 +15,9 @@ type branchState struct {
 	conflicting *core.Envelope
 	// evident is true if the process can know of that conflict.
 	evident bool
-	// mustStop is true if the process is a voter and must believe that evidence, and the sender has committed an
-	// acknowledged update since the branches parted. A message that does not describe the sender's updates is exempt.
+	// mustStop is true if the process must stop because of that evidence. This requires that the process is a voter,
+	// that it must trust the sender, and that the sender has committed an acknowledged update since the branches
+	// diverged. It is false if the message does not describe the sender's updates.
 	mustStop bool
 }
 

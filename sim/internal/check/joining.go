@@ -45,8 +45,8 @@ func (n *node) isAtUnknownAddress() bool {
 	})
 }
 
-// noteReport records whether a Report of a removed disk shows that it has been a member. A replayed one does not, if
-// the disk had sent it before its own log listed it.
+// noteReport records whether a Report of a removed disk shows that it has been a member. A replayed Report does not
+// show this if it was sent before the disk's own log listed the disk.
 func (c *Checker) noteReport(env *core.Envelope) {
 	if env.Msg.Kind() == core.KindReport && int(env.From) < len(c.nodes) {
 		from := c.nodes[env.From]
@@ -72,7 +72,8 @@ func (c *Checker) checkRecipient(env *core.Envelope) *oracle.Violation {
 	return checkNoData(env, to.wrongDisks())
 }
 
-// admitsAnyDisk reports whether a node that lists a member as place may give data to a removed disk with that name.
+// admitsAnyDisk reports whether a node whose membership has the given entry for a member may give data to a removed
+// disk with that name.
 //
 // With a configuration file, adding a name admits any disk until the cluster has recorded one. A lagging node applies
 // that rule for longer than the others, and a disk that has copied its log is then a replaced disk of the new member.
@@ -104,7 +105,7 @@ func checkNotListed(step *oracle.MembershipStep, name string, disks []wrongDisk)
 	return nil
 }
 
-// checkRemovalIsTrue checks that a node which exits as a removed member is one.
+// checkRemovalIsTrue checks that a node which exits as a removed member has really been removed.
 func (n *node) checkRemovalIsTrue() *oracle.Violation {
 	g := n.Truth.Log
 	if n.StandIn != nil || g.RemovedFrom(n.Seat) != 0 {
@@ -116,7 +117,8 @@ func (n *node) checkRemovalIsTrue() *oracle.Violation {
 // serveAloneBound is the number of lease periods after serve-alone within which a stopped node must be master again.
 const serveAloneBound = 4
 
-// checkStranger checks the state of a stranger after one of its steps. real is the incarnation of the real cluster.
+// checkStranger checks the state of a stranger after one of its steps. The argument real is the incarnation of the
+// real cluster.
 func checkStranger(s *cluster.StrangerState, real core.Incarnation, now, lease int64) *oracle.Violation {
 	founded := !s.Cluster.IsZero() && s.Cluster != real
 	switch {

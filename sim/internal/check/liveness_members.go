@@ -61,7 +61,8 @@ func (n *node) unsettled() string {
 	return ""
 }
 
-// unsettledLearner is the part of unsettled for a node without a vote. place is nil unless it has been added.
+// unsettledLearner implements the function unsettled for a node without a vote. The argument place is nil
+// unless the node has been added.
 func unsettledLearner(place *core.Member, joining string) string {
 	switch {
 	case place == nil:

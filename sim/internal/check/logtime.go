@@ -15,9 +15,9 @@ import (
 
 // logTimeState is the state of the check log-time.
 type logTimeState struct {
-	// blind is true once a node has had nothing to compare its clock with. Either the log had no timestamp while the
-	// wrong clock was behind, or the monotonic clock of a single voter has stood still, or a process has proposed a value
-	// after it took its first time from a very old estimate while one clock was wrong.
+	// blind is true once a node has had nothing to compare its clock with. That happens in three cases. The log had no
+	// timestamp while the wrong clock was behind. Or the monotonic clock of a single voter has stood still. Or a
+	// process took its first time from a very old estimate while one clock was wrong, and then proposed a value.
 	blind bool
 }
 
@@ -49,7 +49,7 @@ func (n *node) timestampBounds() oracle.TimestampBounds {
 		// A node that distrusts its clock continues from the log, which may be as old as the run.
 		early := bounds.Early + c.Behind + time.Duration(w.Now)
 		late := bounds.Late + c.Ahead
-		// A jump of all clocks is on probation at first. Any other fault of a clock may shorten that.
+		// The nodes distrust a jump of all clocks for a while. Any other clock fault may shorten that time.
 		if w.Now >= c.CommonBelievedAt || c.Wrong != nil || w.Opts.Drift {
 			late += c.CommonError
 		}

@@ -106,8 +106,8 @@ func performs(step *oracle.MembershipStep, a *cluster.Attempt) bool {
 // check checks that a member which stays at its former address does not undo an update. advertised lists the
 // addresses that its machine has had, of which the last is the current one.
 //
-// Any other address ends the check for that update. The cluster must take it for a later move, even if it comes from a
-// delayed message, or from a move before the update that the cluster had not heard of.
+// Any other address ends the check for that update. The cluster must treat such an address as a later move, even if it
+// comes from a delayed message, or from an earlier move that the cluster did not know of.
 func (u *addressUpdate) check(step *oracle.MembershipStep, name string, advertised []string,
 	attempts []*cluster.Attempt) *oracle.Violation {
 	member := step.Next.Find(name)

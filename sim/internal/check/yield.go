@@ -56,9 +56,9 @@ func (n *node) acknowledgedOnlyHere(other *cluster.Truth) core.Instance {
 	return n.Ledger.AcknowledgedOnlyHere(other.Log, after, n.Position())
 }
 
-// showsNoUpdates reports whether env establishes that its sender holds no update beyond the part of its branch other
-// that this node shares. That takes a barrier where the branches part. A sender that refuses this node as
-// removed will never yield to it.
+// showsNoUpdates reports whether env proves that its sender has no update since its branch diverged from this
+// node's. The argument other is the sender's branch. Such a proof requires a barrier at the point where the branches
+// diverge. A sender that refuses this node as removed never yields to it.
 func (n *node) showsNoUpdates(env *core.Envelope, other *cluster.Truth) bool {
 	first := other.SharedWith(n.Truth) + 1
 	if first <= 1 || first > env.Branch.Commit || env.Msg.Kind() == core.KindRemoval {

@@ -120,7 +120,7 @@ func (n *Node) aimed(ppm int) int {
 	return 0
 }
 
-// stallPPM returns the probability with which a job of the node is delayed, if that is usually the given one.
+// stallPPM returns the probability with which a job of the node is delayed, given the usual probability.
 func (n *Node) stallPPM(job choice.Identity, usual int) int {
 	if kind := replica.JobKind(job.B); kind == replica.JobSync || kind == replica.JobApply {
 		return max(usual, n.aimed(foregroundStallPPM))

@@ -280,7 +280,7 @@ func (d *Disaster) beginRollback() {
 	})
 }
 
-// strikeWith stops the nodes in most, and then rolls them back to their images.
+// strikeWith stops the given majority of the nodes, and then rolls them back to their images.
 func (d *Disaster) strikeWith(most core.SeatSet, images []Image) {
 	w := d.w
 	if !d.mayRestore(images) {
@@ -457,10 +457,10 @@ func (w *World) hasNodes(t *Truth) bool {
 	return slices.ContainsFunc(w.Nodes, func(n *Node) bool { return n.Truth == t })
 }
 
-// Observe chooses the branch to which the cluster must converge, and ends the disaster once it has.
-// The newest branch may have lost its majority, if a voter has learned the older one meanwhile. If it has
-// lost all of its nodes, the operator can only recover from another branch. The operator gives a recovery up
-// if the recovered cluster has yielded before it had any update.
+// Observe chooses the branch to which the cluster must converge, and ends the disaster once it has. The
+// newest branch may have lost its majority, because a voter may have copied the older branch meanwhile. If
+// the newest branch has lost all of its nodes, the operator can only recover from another branch. The
+// operator gives a recovery up if the recovered cluster has yielded before it had any update.
 func (d *Disaster) Observe() {
 	w := d.w
 	if d.phase != disasterAftermath {

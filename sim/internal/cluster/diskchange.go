@@ -23,8 +23,8 @@ type diskChangeState struct {
 	diskChangedAt core.Instance // last chosen instance when the disk was last replaced
 }
 
-// SetDisk installs the disk d in a stopped node. holds is the ledger that records the contents of
-// d.
+// SetDisk installs the disk d in a stopped node. The argument holds is the ledger that records the contents
+// of d.
 func (n *Node) SetDisk(d *simdisk.Mem, holds *oracle.Ledger) {
 	w := n.W
 	w.Counts[config.FaultFilled] += uint64(n.Disk.Counters().Full)

@@ -10,7 +10,7 @@ import (
 // This file disturbs a cluster that was created from existing data while it is forming, that is, while its founder
 // waits for the other voters.
 
-// What happens to the founder.
+// These constants describe the ways in which the founder can be disturbed.
 const (
 	founderLeftAlone = iota
 	founderLost

@@ -103,7 +103,7 @@ func (w *World) assistMembers() {
 		}
 	}
 	for _, n := range w.Nodes {
-		// A request to add the node waits for ever if it has its removed disk again.
+		// A request to add the node would wait forever if the node has its removed disk again.
 		o := w.Nemesis.PendingChange
 		adds := o != nil && (o.Op == core.MemberOpAdd || o.Op == core.MemberOpReplace) && o.Node.Name == n.Name()
 		if adds && n.isRefusedAsRemoved() {

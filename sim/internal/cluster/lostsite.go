@@ -52,8 +52,8 @@ func (w *World) loseSite() {
 }
 
 // waiveLostSite asks the master to stop waiting for the lost datacentre. Once the master confirms, all
-// remaining nodes are restarted. The request is repeated only after a request to wait for the datacentre again,
-// which is a mistake of the operator, or an older request that a new master has recovered.
+// remaining nodes are restarted. The request is repeated only if the cluster starts to wait for the datacentre
+// again. That happens through a mistake of the operator, or when a new master recovers an older request.
 func (w *World) waiveLostSite() {
 	if w.lostSite.name == "" {
 		return

@@ -138,7 +138,8 @@ func (n *Node) followMove() {
 }
 
 // assistMachines completes the procedures of etcd that faults have interrupted. It starts each machine at the address
-// that an operator has recorded, and records the address of a machine that lacks the disk to prove who it is.
+// that an operator has recorded, and records the address of a machine that has lost its disk and so cannot prove its
+// identity.
 func (w *World) assistMachines() {
 	for _, n := range w.Nodes {
 		place := n.Place()
@@ -314,8 +315,8 @@ const rememberedRemovals = 8
 
 // mayHaveStandIn reports whether the node has a removed disk, and its own can be put aside and restored.
 //
-// With a configuration file, an operator who adds or promotes a name admits any disk with that name. The removed disk
-// is then a wrong machine only once the cluster has recorded that of its successor.
+// With a configuration file, an operator who adds or promotes a name admits any disk with that name. The cluster must
+// then refuse the removed disk only after it has recorded the disk of the new member.
 func (n *Node) mayHaveStandIn() bool {
 	w := n.W
 	if len(n.removedDisks) == 0 || n.StandIn != nil || n.Diverged || w.Disaster.struck {

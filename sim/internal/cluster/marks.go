@@ -251,7 +251,8 @@ var markTable = [markEnd]markInfo{
 	MarkQuietPeriod:        {"truce", "a cluster recovered in a quiet period and fault injection resumed", 741},
 }
 
-// rareUsual is the usual field of all rare sites and actions. It requires one run of each in a sweep of 400 seeds.
+// rareUsual is the value of the field usual for all rare sites and actions. It requires that a sweep of 400 seeds
+// reaches each of them in at least one run.
 const rareUsual = 35
 
 // seldomActions lists the actions that a sweep need not reach. The check sets the clocks without Tick, and tests of

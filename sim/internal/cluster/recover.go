@@ -356,9 +356,9 @@ func readRecoveryPoint(header *oracle.Batch, view *kvstore.View) (r oracle.Recov
 	return r, err
 }
 
-// recoverFromBest recovers the cluster from the running node that has the most entries, in whichever
-// branch. It prefers a node that no other knows to be removed, because the others would not believe that node's
-// recovery, and then one that has not yielded.
+// recoverFromBest recovers the cluster from the running node that has the most entries, in whichever branch. It
+// avoids a node that another node knows to be removed, because the others would ignore a recovery from that
+// node. Among the remaining nodes, it prefers one that has not yielded.
 func (w *World) recoverFromBest() {
 	candidates := slices.DeleteFunc(w.survivors(), func(n *Node) bool { return !n.Truth.SameCluster(w.Truth) })
 	if w.allMembersEmptied() {
@@ -447,8 +447,8 @@ func (n *Node) mustStopFor(env *core.Envelope, s *replica.Status) bool {
 	}
 }
 
-// MustBelieve reports whether a message is addressed to the node's disk, and comes from a sender that the node,
-// whose status is s, knows neither as removed nor as a replaced disk.
+// MustBelieve reports whether a message is addressed to the node's disk, and comes from a sender that the node
+// considers neither removed nor replaced. s is the status of the node.
 func (n *Node) MustBelieve(env *core.Envelope, s *replica.Status) bool {
 	return env.ToInc == n.Ledger.Incarnation && !s.Members.WasRemoved(config.NodeName(env.From)) &&
 		!slices.Contains(s.Members.Retired, env.FromInc)
@@ -558,9 +558,9 @@ func (n *Node) distrustsSuccessor() bool {
 	})
 }
 
-// wipeObsolete lets the operator move away the files of the members of other clusters that must not do so
-// themselves, once they have reported that they keep their files. A node of an abandoned cluster gets the chance to
-// yield, unless the cluster that the operator wants has no master to yield to.
+// wipeObsolete lets the operator move away the files of obsolete nodes that must not set their files aside
+// themselves. The operator waits until such a node has reported that it keeps its files. A node of an abandoned
+// cluster gets the chance to yield, unless the cluster that the operator wants has no master to yield to.
 func (w *World) wipeObsolete() {
 	if w.allMembersEmptied() {
 		return

@@ -15,8 +15,8 @@ var RefusalWords = []string{"", "under the same master", "and the master steps d
 
 const refusalThenElection = 2
 
-// afterRefusal is the number of lease periods for which the operator then requests no change, which would void the
-// delayed copies of the refused one.
+// afterRefusal is the number of lease periods after a refusal in which the operator requests no change. Any change
+// would void the delayed copies of the refused request.
 const afterRefusal = 3
 
 // provokeRefusal isolates n, and requests a change that needs n. The partition ends with the refusal.

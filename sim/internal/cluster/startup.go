@@ -139,8 +139,8 @@ func (w *World) applyDecision(c *core.Config, d startup.Decision) {
 	c.JoinByAddress = w.Opts.EtcdFlags
 }
 
-// callTo returns what the node's handshake tells the process with the given name, address and disk. dials is false unless
-// the node has a member with that name and address.
+// callTo returns the call that the node's handshake reports to the process with the given name, address and disk. The
+// result dials is false unless the node has a member with that name and address.
 func (n *Node) callTo(name, address string, disk core.Incarnation) (call core.Called, dials bool) {
 	if !n.responds() || n.Name() == name || n.ClusterVersion < config.PlacesVersion {
 		return call, false

@@ -28,8 +28,8 @@ type strangerKind struct {
 	token     string
 	existing  bool // --initial-cluster-state is "existing"
 	alone     bool // it lists only itself
-	// unreachable is set if the network does not work at first. That lasts for the probes, and for a stranger that lists
-	// only itself until it has founded a cluster.
+	// unreachable is set if the network does not work at first. The outage lasts while the stranger probes its peers.
+	// If the stranger lists only itself, the outage lasts until it has founded a cluster.
 	unreachable bool
 	servesAlone bool // an operator overrides its stop
 	dials       bool // it adds a member to its own cluster
@@ -237,7 +237,8 @@ func (s *Stranger) tick() {
 		add := core.MemberRequest{Op: core.MemberOpAdd, Node: core.Member{Name: victim.Name(), Address: victim.Address}}
 		s.replica.ChangeMembers(s.now(), add, s)
 	}
-	// Members need a moment to dial a new process. After a restart they stay away, so only its files can stop it.
+	// Members need a moment to dial a new process. After the stranger has restarted, they no longer dial it, so
+	// only its own files can keep it stopped.
 	if s.isReachable() && w.Now > s.startedAt && (!s.restarted || s.ConfirmedAt != 0) {
 		s.receiveCalls()
 	}
@@ -328,7 +329,8 @@ func (s *Stranger) send(env core.Envelope) {
 	})
 }
 
-// intercepts reports whether a message of the member from goes to the stranger, and delivers it if so. s may be nil.
+// intercepts reports whether a message from the given member goes to the stranger, and delivers it if so. s may be
+// nil.
 func (s *Stranger) intercepts(from *Node, sent *core.Envelope) bool {
 	if s == nil || config.NodeName(sent.To) != s.Name || !s.isReachable() {
 		return false

@@ -19,13 +19,13 @@ var seedsPerRun = map[string]uint64{
 	"bare joining": 2,
 }
 
-// productive lists the focused presets that run at their full rate in a long sweep. All others run for one in
-// quietOneIn seeds, because they mostly guard against regressions, which the fixed seeds do too. Review this list
-// after each release.
+// productive lists the focused presets that run at their full rate in a long sweep. All other presets run for
+// only one in quietOneIn seeds, because they mostly detect regressions, and the fixed seeds already do that.
+// Review this list after each release.
 var productive = []string{
-	// These have found the bugs of release 0.4.0.
+	// These presets have found the bugs of release 0.4.0.
 	"bare archive", "bare disasters", "bare disks", "bare members", "bare reads",
-	// These, or the code that they test, have changed since.
+	// These presets, or the code that they test, have changed since that release.
 	"bare calls", "bare digests", "bare errors", "bare joining", "bare losses", "bare lost votes", "bare removals",
 }
 

@@ -15,9 +15,9 @@ func Swarm(seed uint64) Options {
 	return o
 }
 
-// budgetDivergence separates injected divergence from the faults that take the vote of a correct store away. Their
-// combinations often leave a dispute that only an operator can decide, which ends the run without testing a recovery.
-// A focused run gives up those faults, and a regular run gives up the divergence.
+// budgetDivergence separates injected divergence from the faults that make a node with a correct store lose its vote.
+// Their combinations often leave a dispute that only an operator can decide, which ends the run without testing a
+// recovery. A focused run gives up those faults, and a regular run gives up the divergence.
 func (o *Options) budgetDivergence(focused bool) {
 	const takeVotes = memberChanges | 1<<FaultRollback
 	losesSite := o.LoseSite > 0 && o.Datacentres > 0

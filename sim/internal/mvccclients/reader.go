@@ -63,7 +63,7 @@ func (c *client) queryAs(n *cluster.Node, view *kvstore.View, user string, query
 	}
 }
 
-// excusesResult is like excuses for the response to a command.MVCCQuery.
+// excusesResult is like the method excuses, but for the response to a command.MVCCQuery.
 func (c *client) excusesResult(n *cluster.Node, response command.QueryResult) bool {
 	result, _ := mvcc.DecodeResult(response.Value) // a malformed result has no refusal
 	return n.ExcusesFailedRead(response.Code) || c.excuses(n, result.Refusal)

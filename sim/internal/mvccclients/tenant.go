@@ -96,8 +96,8 @@ func (c *client) inspect(user string, id int64) {
 	})
 }
 
-// owner repeatedly lets a user revoke its own lease after the admin has attached keys to it. Random requests seldom
-// lead to a lease whose owner may write only some of the keys.
+// The method owner repeatedly lets a user revoke its own lease after the admin has attached keys to it. Random
+// requests seldom lead to a lease whose owner may write only some of the keys.
 type owner struct {
 	*client
 	user  string

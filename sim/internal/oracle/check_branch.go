@@ -91,8 +91,9 @@ func CheckStranded(seat core.Seat, removals bool) *Violation {
 // CheckStop implements the true-conflict check for a node whose log records that it has stopped. recovered is true if
 // an operator has recovered its cluster, and rivals is true if an operator has recovered one cluster twice.
 //
-// A conflict requires such rivals or the rollback of a majority. So does a node that yields, unless its own cluster
-// stems from a recovery. Any other stop requires that the cluster was recovered.
+// A conflict is justified only by two recoveries of one cluster, or by the rollback of a majority. The same applies
+// to a node that yields, unless its own cluster stems from a recovery. Any other stop requires that the cluster was
+// recovered.
 func (l *Ledger) CheckStop(recovered, rivals bool) *Violation {
 	switch {
 	case l.Conflict || l.Yielded && len(l.log.recoveries) == 0:

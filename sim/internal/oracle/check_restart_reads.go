@@ -46,7 +46,7 @@ func (r *RestartReads) Traced(e *core.Event) {
 	}
 }
 
-// Flushed records the end of an event loop iteration, at which the store is at instance applied.
+// Flushed records the end of an event loop iteration, at which the store is at the given instance.
 func (r *RestartReads) Flushed(now core.Time, applied core.Instance) {
 	if r.contact != nil && now < r.graceUntil && (now < r.stalledAt || applied < r.contact.Commit) {
 		r.graceUntil = now.Add(r.grace)

@@ -30,7 +30,7 @@ func (g *ChosenLog) HasOwnUpdates() bool {
 }
 
 // AcknowledgedOnlyHere returns the first instance after the given one at which the node holds an acknowledged update
-// that the branch other lacks, or 0 if there is none. commit is the node's commit index.
+// that the other branch lacks, or 0 if there is none. commit is the node's commit index.
 func (l *Ledger) AcknowledgedOnlyHere(other *ChosenLog, after, commit core.Instance) core.Instance {
 	for i := after + 1; i <= l.log.Prefix; i++ {
 		slot := &l.log.Slots[i]
@@ -70,8 +70,9 @@ func CheckStopsOthers(env *core.Envelope, quiet bool) *Violation {
 	return nil
 }
 
-// CheckSentWhenStopped checks a message of a stopped node. spreads is true if it is a notice of a recovery to
-// a member of the sender's own cluster, and harmless is true if no recovered cluster can have an update of its own.
+// CheckSentWhenStopped checks a message of a stopped node. The argument spreads is true if the message notifies a
+// member of the sender's own cluster of a recovery. The argument harmless is true if no recovered cluster can have
+// an update of its own.
 func CheckSentWhenStopped(env *core.Envelope, yielded, spreads, harmless bool) *Violation {
 	switch {
 	case yielded:

@@ -30,7 +30,7 @@ func RenderVisit(visit *Visit, menu []MenuItem, projectURL string) ([]byte, erro
 	if err != nil {
 		return nil, err
 	}
-	source := "<span>Source code: not published yet</span>"
+	source := ""
 	preview := "preview.png"
 	if projectURL != "" {
 		source = fmt.Sprintf(`<a href="%s">Source code</a>`, html.EscapeString(projectURL))

@@ -81,7 +81,7 @@ func whyUnused(d choice.Decision, replayed *cluster.Result) string {
 	}
 }
 
-// MarkOptional makes the faults optional that have had no effect in the given replay.
+// MarkOptional marks each fault as optional if it has had no effect in the given replay.
 func (r *Recording) MarkOptional(replayed *cluster.Result) {
 	made := choice.NewSchedule(replayed.Decisions)
 	for _, d := range r.Decisions {
@@ -91,8 +91,8 @@ func (r *Recording) MarkOptional(replayed *cluster.Result) {
 	}
 }
 
-// whyUnapplied returns the reason why d names a fault that has had no effect, or else "". made holds the decisions
-// of the replay.
+// whyUnapplied returns the reason why d names a fault that has had no effect, or else "". The argument made holds
+// the decisions of the replay.
 func whyUnapplied(d choice.Decision, made choice.Schedule, replayed *cluster.Result) string {
 	switch c := made[d.Identity]; {
 	case !namesFault(d.Identity):

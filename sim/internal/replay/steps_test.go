@@ -59,7 +59,8 @@ func TestSteps_ExpectationsFailWithoutTheirCause(t *testing.T) {
 	}
 }
 
-// A causalCase holds an expectation that is met only after a certain step, and a part of the message without it.
+// A causalCase holds an expectation that is met only after a certain step, and a part of the failure message
+// that results if that step is omitted.
 type causalCase struct{ setUp, cause, expectation, instead string }
 
 // check runs the case after the four lines of start, with and without its cause.

@@ -71,9 +71,9 @@ func hasIncident(s *stage.Stage, n *cluster.Node, kind replica.IncidentKind) boo
 	return n.Up && slices.ContainsFunc(s.Status(n).Incidents, func(i replica.Incident) bool { return i.Kind == kind })
 }
 
-// abandonBranch returns a script in which a rollback of two nodes loses the first number of
-// updates. These nodes then accept the second number of updates before the third node returns.
-// The operator keeps the history of the third node.
+// abandonBranch returns a script in which two nodes are rolled back, and then accept new updates before the
+// third node returns. The arguments are the numbers of lost and of new updates. The operator keeps the
+// history of the third node.
 func abandonBranch(lost, kept int) func(*stage.Stage) string {
 	return func(s *stage.Stage) string {
 		m := s.Boot()

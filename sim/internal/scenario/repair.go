@@ -10,7 +10,6 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/stage"
 )
 
-// repairScenarios returns the scenarios in which the logs of a majority lose entries.
 // withoutCheckpoints returns the options for a cluster that needs every entry after a restart.
 func withoutCheckpoints(nodes int) func(*config.Options) {
 	return func(o *config.Options) {
@@ -21,6 +20,7 @@ func withoutCheckpoints(nodes int) func(*config.Options) {
 	}
 }
 
+// repairScenarios returns the scenarios in which the logs of a majority lose entries.
 func repairScenarios() []Scenario {
 	return []Scenario{
 		{Name: "every-log", About: "every log loses two batches with thousands of entries after them, and the cluster recovers by itself",

@@ -272,7 +272,7 @@ func runDivergence(s *stage.Stage) string {
 	return divergeAndRepair(s, s.Others(m)[0])
 }
 
-// divergeAndRepair makes the store of odd diverge, and waits until the cluster has repaired it.
+// divergeAndRepair makes the store of the given node diverge, and waits until the cluster has repaired it.
 func divergeAndRepair(s *stage.Stage, odd *cluster.Node) string {
 	odd.WillDiverge = true
 	wr := s.Writer(1, 0)
@@ -303,8 +303,8 @@ func divergeAndRepair(s *stage.Stage, odd *cluster.Node) string {
 	return fmt.Sprintf("digests_compared=%d evidence=%s found_and_rebuilt_in=%s", compared, evidence, cluster.FormatTime(took))
 }
 
-// copyDivergedStore lets the store of odd diverge. The node away then installs its snapshot, while the only
-// correct node is down.
+// copyDivergedStore makes the store of one node (odd) diverge. A second node (away) then installs a snapshot
+// of that store, while the only correct node is down.
 func copyDivergedStore(s *stage.Stage, odd *cluster.Node) (correct, away *cluster.Node) {
 	correct = s.Others(odd)[0]
 	away = s.Others(odd)[1]

@@ -46,7 +46,7 @@ func awaitYield(s *stage.Stage, n *cluster.Node, wr *stage.Writer) string {
 }
 
 // returnToOldImage returns a script in which a node elects itself on an old image while it is cut off. It accepts an
-// update there if updates is set.
+// update there if the argument updates is true.
 func returnToOldImage(updates bool) func(*stage.Stage) string {
 	return func(s *stage.Stage) string {
 		first := s.Boot()

@@ -64,7 +64,7 @@ func (r *Run) remind() {
 	}
 }
 
-// since formats the simulated time that has passed since began.
+// since formats the simulated time that has passed since the given time.
 func (r *Run) since(began int64) string {
 	milliseconds := time.Duration(r.stage.Now - began).Milliseconds()
 	return fmt.Sprintf("%d.%03ds", milliseconds/1000, milliseconds%1000)

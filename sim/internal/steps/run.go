@@ -364,8 +364,8 @@ func (t *task) complete() {
 	}
 }
 
-// abandon records why the step cannot run. That ends its sequence, unless the step is optional and due. A step
-// that has already taken effect counts as having run.
+// abandon records why the step cannot run. That ends its sequence, unless the step is optional and its time
+// has come. A step that has already taken effect counts as having run.
 func (t *task) abandon(reason error) {
 	switch {
 	case t.tookEffect:

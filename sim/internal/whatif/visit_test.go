@@ -145,12 +145,11 @@ func TestTypedStepsAreNarrated(t *testing.T) {
 }
 
 func TestVisitorPageLinksToTheProjectOnlyIfItHasAnAddress(t *testing.T) {
-	for address, want := range map[string]string{
-		"":                      "<span>Source code: not published yet</span>",
-		"https://example.com/a": `<a href="https://example.com/a">Source code</a>`,
-	} {
-		html, err := siteWithoutBugs().VisitorPage(address)
-		require.NoError(t, err)
-		require.Contains(t, string(html), want)
-	}
+	html, err := siteWithoutBugs().VisitorPage("")
+	require.NoError(t, err)
+	require.NotContains(t, string(html), "Source code")
+
+	html, err = siteWithoutBugs().VisitorPage("https://example.com/a")
+	require.NoError(t, err)
+	require.Contains(t, string(html), `<a href="https://example.com/a">Source code</a>`)
 }

@@ -152,8 +152,8 @@ func (p *picker) Pick(call balancer.PickInfo) (balancer.PickResult, error) {
 	return balancer.PickResult{SubConn: e.conn}, nil
 }
 
-// A pickedAddress in the context of a stream receives the address of the stream's node. Asking the stream for its
-// peer would not do, because that turns off gRPC's retries.
+// A pickedAddress in the context of a stream receives the address of the stream's node. The stream cannot be
+// asked for its peer instead, because that turns off gRPC's retries.
 type pickedAddress = atomic.Pointer[string]
 
 type pickedAddressKey struct{}

@@ -37,7 +37,8 @@ var (
 		clientRoundTrip: 20 * time.Millisecond, secure: true}
 	matrixClients = []int{1, 64}
 	// matrixRows has the reads first, for the same reason as nativeRows. The basic rows are those that are also
-	// compared with the earlier build. The others follow them, so that they leave no data or work behind for them.
+	// compared with the earlier build. The other rows come last, so that their data and background work cannot
+	// affect the basic rows.
 	matrixRows = []matrixRow{
 		{"Get", row{title: "get", kind: load.Reads, target: cellTarget}},
 		{"Range of 100 keys", row{title: "range", kind: load.Ranges, batch: 100, target: cellTarget}},

@@ -31,8 +31,8 @@ const (
 
 var roundsFlag = flag.Uint("rounds", 0, "number of rounds of each row (default: set by each benchmark)")
 
-// rounds returns the value of -rounds if that flag is set. Otherwise it returns 1 under -short, and
-// full in a normal run.
+// rounds returns the value of -rounds if that flag is set. Otherwise it returns 1 under -short, and the
+// argument full in a normal run.
 func rounds(full int) int { return cmp.Or(int(*roundsFlag), harness.Size(full, 1)) }
 
 // schedule specifies how often and for how long each side of a row is measured.

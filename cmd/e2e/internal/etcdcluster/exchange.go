@@ -91,8 +91,8 @@ func (c *Cluster) StartAs(ctx context.Context, binary string) error {
 	return c.startAll(ctx)
 }
 
-// UndoConversion takes the way back to etcd that applies before the first write, for one stopped member. walDir is
-// the value of --wal-dir, or empty.
+// UndoConversion returns one stopped member to etcd, with the procedure that applies before the first write.
+// walDir is the value of --wal-dir, or empty.
 func UndoConversion(t testing.TB, dataDir, walDir string) {
 	t.Helper()
 	removeExcept(t, dataDir, "member.etcd")

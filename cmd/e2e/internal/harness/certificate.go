@@ -7,9 +7,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Certificate creates NAME.crt and NAME.key with openssl, and returns their path without the extension. ca is such a
-// path, or empty for the certificate of a new CA. usages and addresses have openssl's syntax for extended key usages and
-// for subject alternative names, and the latter may be empty.
+// Certificate creates NAME.crt and NAME.key with openssl, and returns their path without the extension. The argument ca
+// is such a path, or empty to create a new CA. The arguments usages and addresses hold the extended key usages and the
+// subject alternative names in openssl's syntax. The addresses may be empty.
 func Certificate(t testing.TB, ca, name, usages, addresses string) string {
 	RequireTools(t, "openssl")
 	stem := filepath.Join(t.TempDir(), name)

@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// BatchKeys is the number of keys in one transaction of Fill, and the most in one of DeleteMarked.
-	// A transaction has fewer keys if their values could exceed batchBytes.
+	// BatchKeys is the number of keys in one transaction of Fill, and the maximum number in one transaction
+	// of DeleteMarked. A transaction has fewer keys if their values could exceed batchBytes.
 	BatchKeys  = 100
 	batchBytes = 1 << 20
 	// BatchClients is the number of such transactions in flight.

@@ -25,7 +25,8 @@ import (
 const (
 	// drainPing is the payload of the only PING that the server sends.
 	drainPing = "draining"
-	// drainPingTime limits the wait for its acknowledgement. Some clients do not read from an idle connection.
+	// drainPingTime limits the wait for the acknowledgement of that PING. Some clients do not read from an
+	// idle connection.
 	drainPingTime = time.Second
 	// lingerTime limits how long input is discarded after the last output. Closing a socket that has unread input
 	// resets the connection, and the client might then not receive that output.

@@ -15,7 +15,7 @@ import (
 //
 // Each stream may hold narrowWindowBytes of such input, which the limit on streams accounts for. A larger request
 // would need a second round trip to open its window, so streams normally begin with wideWindowBytes instead.
-// Thousands of streams could hold too much in that way, but only as far as the window of their connection allows.
+// Thousands of wide streams could hold too much memory, although the window of their connection limits the total.
 // The connection therefore pays for its own window and for the excess that its streams hold:
 //
 //	      the Gate refuses the claim, or memory is short
@@ -34,12 +34,13 @@ const (
 	// minWindowBytes and maxWindowBytes bound the size to which the window of a connection is refunded.
 	minWindowBytes = 72 << 10
 	maxWindowBytes = 4 << 20
-	// framesPerCall is the number of frames by which each further short call enlarges the window of its connection.
-	// It also covers the calls that are still on their way.
+	// framesPerCall is the number of frames by which the window of a connection grows for each additional short
+	// call. This margin also covers the calls that are still in transit.
 	framesPerCall = 16
 	// claimUnitBytes is the multiple to which a claim is rounded up, so that most small frames do not change it.
 	claimUnitBytes = 8 << 10
-	// Every reclaimPeriod, a connection gives up its claim unless the Gate has spareBytes more for it.
+	// Every reclaimPeriod, a connection releases its claim, unless the Gate could grant it another
+	// spareBytes.
 	reclaimPeriod = 10 * time.Second
 	spareBytes    = 1 << 20
 	// lateInputTime is how long a narrow connection keeps its claim after the client's acknowledgement. Go's net/http
@@ -104,8 +105,8 @@ func (c *conn) chargeDataLocked(st *stream, n int) error {
 	return nil
 }
 
-// setWindowLocked raises the window of the connection to open, and selects the windows of the streams for which the
-// connection can pay.
+// setWindowLocked raises the window of the connection to the size in the argument open. It then selects wide or
+// narrow windows for the streams, depending on the memory that the connection can claim.
 func (c *conn) setWindowLocked(open int) {
 	in := &c.input
 	increment := min(open, maxWindowBytes) - in.open
@@ -143,8 +144,9 @@ func (c *conn) payLocked(input int) bool {
 	return true
 }
 
-// reclaimWindow makes a connection narrow if memory is short, and shrinks the claim of one that is narrow. HTTP/2
-// cannot take back the window of a connection, so a client that has become idle would otherwise keep its claim forever.
+// reclaimWindow makes a connection narrow if memory is short, and shrinks the claim of a connection that is already
+// narrow. HTTP/2 cannot take back the window of a connection, so a client that has become idle would otherwise keep its
+// claim forever.
 func (c *conn) reclaimWindow() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -40,7 +40,7 @@ func period(i int, ms int64) event {
 	return health(i, func(h *clusterinfo.Health) { h.LeasePeriodMS = ms })
 }
 
-// holds makes a node hold protocol version 8 in a cluster with the given version.
+// The method holds makes a node hold protocol version 8 in a cluster with the given version.
 func holds(i int, cluster byte) event {
 	return health(i, func(h *clusterinfo.Health) { h.HeldVersion, h.Version = 8, cluster })
 }

@@ -70,8 +70,8 @@ func (h history) String() string {
 	return text
 }
 
-// keep returns the step that continues the cluster from h. A witness cannot be the survivor, and the command
-// explains what to do if h has no other node.
+// keep returns the next step for an operator who wants to continue the cluster from history h. A witness
+// cannot be the survivor. If h has only witnesses, the suggested command explains what to do.
 func (h history) keep() remedy.Step {
 	survivor := h[max(0, slices.IndexFunc(h, func(r *Report) bool { return !r.Witness }))].Name
 	return remedy.Do("to keep this history, stop all nodes, and run on the machine of %s: %s",

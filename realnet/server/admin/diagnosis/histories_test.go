@@ -145,7 +145,7 @@ func TestAwaitedVoters_AreAlsoReportedByANodeThatHasJoined(t *testing.T) {
 	requireCritical(t, c.Verdict(), "^There is no master: b was recovered or restored.* serve-alone b$")
 }
 
-// fence changes the description of the log of node i, which stop has stopped.
+// fence changes the description of the log of node i, which must have been stopped with the method stop.
 func fence(i int, change func(h *clusterinfo.History)) event {
 	return health(i, func(h *clusterinfo.Health) { change(h.History) })
 }

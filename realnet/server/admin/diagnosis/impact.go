@@ -58,7 +58,8 @@ func (c *Cluster) Tolerated() int {
 	return c.tolerated(sound, c.names(c.underRepair), maxTolerated)
 }
 
-// Critical returns the voters whose failure would stop updates now, but not if the cluster had no fault.
+// Critical returns the voters whose failure would stop updates because of the current faults. It omits the
+// voters that even a healthy cluster requires.
 func (c *Cluster) Critical() []string {
 	return c.names(func(r *Report) bool {
 		return c.ableToVote(r) && c.outage(c.linked, r.Name) != "" && c.outage(intact, r.Name) == ""

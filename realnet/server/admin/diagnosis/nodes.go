@@ -16,8 +16,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
 
-// eachHealth returns a check that calls about with the health report of each node, skipping nodes
-// that did not respond. about returns nil if it finds no problem.
+// eachHealth returns a check that passes the health report of each responding node to the function about.
+// That function returns nil if it finds no problem.
 func eachHealth(about func(name string, h *clusterinfo.Health) *finding) check {
 	return func(c *Cluster) (all []finding) {
 		for _, r := range c.Nodes {
@@ -33,7 +33,7 @@ func eachHealth(about func(name string, h *clusterinfo.Health) *finding) check {
 	}
 }
 
-// when returns a new finding if holds is true, and nil otherwise.
+// when returns a new finding if the argument holds is true, and nil otherwise.
 func when(holds bool, severity Severity, what string, next remedy.Step) *finding {
 	if !holds {
 		return nil
@@ -110,7 +110,7 @@ func tooLarge(name string, h *clusterinfo.Health) *finding {
 
 func damaged(name string, h *clusterinfo.Health) *finding {
 	return when(h.Damaged && !h.VoteLost && h.Repair == "", Warning, name+" has detected corruption in its files",
-		remedy.Do(`see "Damaged store or log" in docs/operations/recovery.md`))
+		remedy.Do(`see "Damaged store or log" in docs/operations/repair.md`))
 }
 
 // withoutVotes reports the nodes that cannot vote. Waiting helps only if a master can promote them.
@@ -152,7 +152,8 @@ func fenced(m *clusterinfo.Membership) []remedy.Message {
 	return messages(m.Health.Steps, cmp.Or(m.Health.Waiting, "this node is fenced"))
 }
 
-// behind skips a node that is waiting, because that node may be unable to catch up.
+// behind reports a node that lags. It skips a node that is waiting, because that node may be unable to catch
+// up.
 func behind(name string, h *clusterinfo.Health) *finding {
 	return when(h.Behind && !h.VoteLost && h.Waiting == "", Warning,
 		fmt.Sprintf("%s is catching up and is %d instances behind", name, h.Lag),
@@ -275,8 +276,8 @@ func hold(m *clusterinfo.Membership) []remedy.Message {
 	return []remedy.Message{advice.Hold(m.Health.HeldVersion, m.Health.Version)}
 }
 
-// reported returns a check that quotes messages of the nodes. Identical messages from several nodes
-// are merged into one finding.
+// reported returns a check that quotes the nodes' own messages. Identical messages from several nodes are
+// merged into one finding.
 func reported(severity Severity, messagesOf func(*clusterinfo.Membership) []remedy.Message) check {
 	return func(c *Cluster) (all []finding) {
 		byText := map[string]remedy.Message{}
@@ -296,8 +297,8 @@ func reported(severity Severity, messagesOf func(*clusterinfo.Membership) []reme
 	}
 }
 
-// Collect calls messages for each response. It returns the distinct messages that are not empty, in
-// the order of their first appearance, and the names of the nodes for each of them.
+// Collect calls the function messages for each response. It returns the distinct messages that are not empty,
+// in the order of their first appearance, and the names of the nodes for each of them.
 func (c *Cluster) Collect(messages func(*clusterinfo.Membership) []string) (texts []string, nodes map[string][]string) {
 	nodes = map[string][]string{}
 	for _, r := range c.Nodes {

@@ -13,26 +13,29 @@ import (
 // NoteUnreachable begins the note of a voter to which the reporting node has no connection.
 const NoteUnreachable = "unreachable"
 
-// A link reports whether a could collect the vote of b. If both are the same node, it reports whether that node votes.
+// A link is a function that reports whether node a could collect the vote of node b. If both are the same node, it
+// reports whether that node votes.
 type link func(a, b *Report) bool
 
-// linked is the link of the cluster as it is now. Each direction has its own connection, and a firewall can block
-// only one of them. A vote needs a request and a response, so both nodes must report their connection.
+// linked implements the type link for the current state of the cluster. Each direction has its own connection,
+// and a firewall can block only one of them. A vote needs a request and a response, so both nodes must report
+// their connection.
 func (c *Cluster) linked(a, b *Report) bool {
 	return c.ableToVote(a) && c.ableToVote(b) && a.connects(b) && b.connects(a)
 }
 
-// intact is the link of a cluster without any fault.
+// intact implements the type link for a cluster without any fault.
 func intact(a, b *Report) bool { return a.Voter && b.Voter }
 
-// connects reports whether the node, which must have responded, can send messages to the voter other. A master must
-// also count its vote. A follower learns too late that another one has regained its vote.
+// connects reports whether the node, which must have responded, can send messages to another voter. If the node is
+// the master, it must also be counting that voter's vote. This is not required of a follower, which learns only
+// late that another follower has regained its vote.
 func (r *Report) connects(other *Report) bool {
 	m := r.Response.Find(other.Name)
 	return m != nil && (m.Votes || m.Voter && !r.Response.Serving && !strings.HasPrefix(m.Note, NoteUnreachable))
 }
 
-// These are the results of outage, apart from those that name a datacentre.
+// These are the results of the function outage, apart from those that name a datacentre.
 const (
 	noMajority    = "updates and consistent reads stop"
 	onlyForced    = noMajority + ": the option master allows no other master"
@@ -87,11 +90,12 @@ func (c *Cluster) inRequiredDatacentre(r *Report) bool {
 		!slices.Contains(c.masterHealth().Waived, r.Datacentre)
 }
 
-// maxTolerated limits the combinations that tolerated examines. It is the tolerance of core.MaxVoters voters.
+// maxTolerated limits the combinations that the function tolerated examines. It is the number of failures
+// that a cluster of core.MaxVoters voters can tolerate.
 const maxTolerated = core.MaxVoters / 2
 
-// tolerated returns how many arbitrary voters among the named ones can fail without an outage, in addition to those
-// in failed. It returns at most limit, and -1 if there is an outage already.
+// tolerated returns how many arbitrary voters among the named ones can fail without an outage, in addition to the
+// voters in the argument failed. It returns at most limit, and -1 if there is an outage already.
 func (c *Cluster) tolerated(voters, failed []string, limit int) int {
 	if c.outage(c.linked, failed...) != "" {
 		return -1

@@ -18,7 +18,8 @@ var config = simtest.Config{Seeds: 200, Configure: etcdsim.EnablePort}
 // faultyTime is the virtual time for which a test makes calls while faults occur.
 const faultyTime = 30 * time.Second
 
-// repeat calls round once per second until faultyTime has passed. The context of each round ends after 15 seconds.
+// repeat calls the function round once per second until faultyTime has passed. The context of each round ends
+// after 15 seconds.
 func repeat(t *testing.T, round func(ctx context.Context, number int)) {
 	end := time.Now().Add(faultyTime)
 	for number := 1; time.Now().Before(end); number++ {
@@ -29,7 +30,8 @@ func repeat(t *testing.T, round func(ctx context.Context, number int)) {
 	}
 }
 
-// contend calls round repeatedly in three goroutines, each time with a new session. The TTL is in seconds.
+// contend calls the function round repeatedly in three goroutines, each time with a new session. The TTL is
+// in seconds.
 func contend(t *testing.T, c *simtest.Cluster, ttl int, round func(context.Context, *concurrency.Session)) {
 	var workers sync.WaitGroup
 	for range 3 {

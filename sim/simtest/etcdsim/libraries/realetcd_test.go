@@ -111,7 +111,8 @@ func (s countingStream) RecvMsg(message any) error {
 	return err
 }
 
-// interruptWatch waits until the remote client has a watch, and then interrupts its network while during runs.
+// interruptWatch waits until the remote client has a watch, and then interrupts its network while the given
+// function runs.
 func (e *realEtcd) interruptWatch(during func()) {
 	require.Eventually(e.t, func() bool { return e.watches.Load() > 0 }, longWait, pollPause)
 	setInterrupted := func(interrupted bool) {

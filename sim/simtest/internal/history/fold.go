@@ -8,8 +8,8 @@ const (
 )
 
 // Fold finds the loops in which a client makes the same calls with the same results again and again, without changing
-// a key. It returns the calls without all but the last round of each loop, and sets Repeats and RepeatedSince in the
-// calls of that round. The calls must have been analyzed.
+// a key. It returns the calls with only the last round of each loop, and sets Repeats and RepeatedSince in the calls
+// of that round. The calls must have been analyzed.
 func Fold(calls []*Call) []*Call {
 	byClient := map[int][]*Call{}
 	for _, c := range calls {

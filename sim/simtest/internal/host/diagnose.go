@@ -37,8 +37,9 @@ func ExplainCrash(output string) (f Failure, bubble int) {
 	return explainPanic(cmp.Or(message, "fatal error"), crashed[0]), crashed[0].bubble
 }
 
-// explainBlocked returns the failure of a test in which virtual time cannot advance. holding lists the
-// goroutines that cause this by blocking on a socket, a mutex or a channel from outside the synctest bubble.
+// explainBlocked returns the failure of a test in which virtual time cannot advance. The argument holding
+// lists the goroutines that cause this by blocking on a socket, a mutex or a channel from outside the
+// synctest bubble.
 func explainBlocked(holding, all Goroutines) Failure {
 	waitsFor := func(what string) bool {
 		return slices.ContainsFunc(holding, func(g goroutine) bool { return strings.Contains(g.state, what) })

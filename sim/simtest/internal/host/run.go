@@ -36,7 +36,7 @@ func Run(t *testing.T, opts Options, program func(*testing.T, *Cluster)) (*Clust
 	case reason.Cause == "":
 	case c.t.Failed():
 		// A failure often skips the code that stops goroutines or releases a lock. The reason is printed
-		// without its prefix, so that simtest.Fails does not take it for the cause.
+		// without its prefix, so that simtest.Fails does not mistake it for the cause.
 		fmt.Fprintln(t.Output(), "After this failure, the seed did not end cleanly:", strings.TrimPrefix(reason.Cause, "simtest: "))
 		t.Fail()
 	default:

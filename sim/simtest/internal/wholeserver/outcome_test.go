@@ -40,7 +40,8 @@ var requiredErrors = []string{
 	client.ErrDenied.Error(),
 }
 
-// seedsForCoverage is the number of seeds from which a test requires all of requiredErrors and entryPoints.
+// seedsForCoverage is the minimum number of seeds with which a test must cover all of requiredErrors and
+// entryPoints.
 const seedsForCoverage = 150
 
 // errorTally counts the updates that have ended with each of requiredErrors, over all seeds of a test.

@@ -63,7 +63,8 @@ func (r *rareSites) begin(w *world) {
 	w.t.Logf("rare sites: %s", config.RareSet(r.current.Load()))
 }
 
-// report logs the sites of the ports that were enabled in vain. The command arakoon-sim covers the other sites.
+// report logs the sites of the ports that were enabled but never reached. The command arakoon-sim covers the
+// other sites.
 func (r *rareSites) report(t *testing.T) {
 	missed := r.enabled.Load() &^ r.reached.Load() >> rare.FirstOfPorts << rare.FirstOfPorts
 	t.Logf("rare sites of the ports that were enabled but never reached: %s", config.RareSet(missed))

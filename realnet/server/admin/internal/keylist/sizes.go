@@ -36,8 +36,8 @@ type Tally struct {
 
 	next     string // first key of the next step
 	previous string // the latest key that was counted
-	// open holds the prefixes of that key to which later keys may belong, shortest first. Each counts only the keys that
-	// are not in a later element.
+	// The field open holds the prefixes of that key that later keys may still share, shortest first. Each element
+	// counts only the keys that no later element counts.
 	open []openPrefix
 }
 

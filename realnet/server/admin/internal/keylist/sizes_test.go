@@ -13,7 +13,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// measure makes Charge interrupt every third key, as a Gate does whose scans are all taken.
+// measure makes Charge interrupt every third key, like a Gate that has no capacity for another scan.
 func measure(t *testing.T, r Reader, space Space, prefix string) (rows []string) {
 	calls := 0
 	r.Charge = func(int) bool {
