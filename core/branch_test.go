@@ -155,7 +155,7 @@ func TestBranch_AConflictStopsEveryNodeWhicheverBranchIsLonger(t *testing.T) {
 	}
 }
 
-// The stale branch consists of a voter that was rolled back and a voter that was replaced.
+// Two voters share an outdated history: one was rolled back, and the other one has been replaced.
 func TestBranch_TheRollbackOfOneDiskDoesNotMakeTheCorrectBranchYield(t *testing.T) {
 	c := bootstrapped(t, "a b c")
 	a, replaced := c.hosts[0], c.hosts[2]

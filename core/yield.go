@@ -44,8 +44,9 @@ func (n *Node) Yielded() bool { return n.acceptor.voidID == yieldedID }
 // update. The other members of this node's cluster may then still serve.
 func (n *Node) FencedProvisionally() bool { return n.acceptor.voidID == fencedID }
 
-// AheadOfSuccessor reports whether this provisionally fenced node holds everything that its successor is known to
-// hold, and further updates. A recovery from this node would then keep more data.
+// AheadOfSuccessor reports whether this provisionally fenced node is ahead of its successor, which is the
+// recovered cluster that has replaced its own. The node must hold all known updates of that cluster, and further ones.
+// A recovery from this node would then keep more data.
 func (n *Node) AheadOfSuccessor() bool {
 	g := n.succession.genesis
 	return n.FencedProvisionally() && g != nil && n.Notice().HasExtraUpdates && g.keptOnly(n.dataCluster(), n.Branch())

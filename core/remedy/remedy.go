@@ -14,7 +14,7 @@ import (
 	"strings"
 )
 
-// separator stands between a problem and its step in the text of a message.
+// separator stands between the description of a problem and the advice on what to do next.
 //
 //archcheck:allow advice because this is the format of all advice
 const separator = ". Next: "

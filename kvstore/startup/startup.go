@@ -38,7 +38,8 @@ type Config struct {
 	Existing bool
 	// Alone is true if the configuration lists no other node.
 	Alone bool
-	// Private is true if the node has an address that no cluster is likely to have recorded, such as the default one.
+	// Private is true if the node has an address, such as the default one, that is unlikely to belong to a member of an
+	// existing cluster.
 	Private     bool
 	LeasePeriod time.Duration
 

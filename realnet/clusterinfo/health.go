@@ -112,7 +112,7 @@ type History struct {
 	Ahead       bool `json:"ahead,omitempty"`
 	// UpdatedAt is the time of the last update in the log, or zero if that is unknown.
 	UpdatedAt time.Time `json:"updated_at,omitzero"`
-	// Branch contains the node's commit index and identifies its elections, in the encoding of core.EncodeBranch.
+	// Branch summarizes the node's history: its commit index, and the elections that its log records. It is in the encoding of core.EncodeBranch.
 	Branch []byte `json:"branch"`
 }
 

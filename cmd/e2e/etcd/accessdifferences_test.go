@@ -407,7 +407,7 @@ func eraseLostAccess(x *exchange) bool {
 	return x.eraseAllIf(ended && slices.EqualFunc(ours, theirs[:min(len(ours), len(theirs))], sameEvent))
 }
 
-// eraseDuplicatePermission applies to the RoleGet that follows each grant.
+// eraseDuplicatePermission accepts that etcd lists a permission twice in the RoleGet that follows a grant.
 func eraseDuplicatePermission(x *exchange) bool {
 	d := x.test
 	listed := lastMessage[*pb.AuthRoleGetResponse](x.theirs)

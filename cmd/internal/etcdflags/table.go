@@ -26,7 +26,7 @@ const experimental = "experimental-"
 var groups = []group{
 	{mapped, "name=default", "The name of the node. The only member of a cluster keeps the name in its files."},
 	{mapped, "data-dir wal-dir", "The option home is the directory member within --data-dir, and tlog_dir is --wal-dir. The data of a stopped etcd is converted."},
-	{mapped, "config-file", "A YAML file that replaces all other flags and variables."},
+	{mapped, "config-file", "A YAML file that replaces all other flags and the ETCD_ variables."},
 	{mapped, "listen-client-urls=http://localhost:2379 listen-client-http-urls",
 		"Each URL serves both gRPC and HTTP. Its scheme is http, https, unix or unixs."},
 	{mapped, "advertise-client-urls", "The option etcd_urls. The host name replaces a wildcard."},

@@ -30,7 +30,8 @@ func LockOutEtcd(dir string, layout recovery.Layout) (created bool, err error) {
 	return layout == recovery.Flat, layout.LockOutEtcd(home)
 }
 
-// DataDirOf returns the data directory that a node with the given home has under etcd's flags, and its layout.
+// DataDirOf converts home, the directory of a node's own files, to the value of etcd's flag --data-dir, which may be
+// its parent. It also returns the layout of that directory.
 func DataDirOf(home string) (string, recovery.Layout) {
 	if filepath.Base(home) == recovery.EtcdDir {
 		return filepath.Dir(filepath.Clean(home)), recovery.Nested

@@ -16,7 +16,7 @@ const BatchBytes = 8 << 20
 // a backup.
 const minProcessors = 3
 
-// Reader returns the pieces of a producer in order.
+// Reader returns the data that a producer function generates, in order.
 type Reader struct {
 	produce func() ([]byte, error) // nil if the producer has a goroutine of its own
 	batches chan batch

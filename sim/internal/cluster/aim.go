@@ -46,7 +46,7 @@ type aim struct {
 	calmUntil    int64                              // AimAtOffender does nothing before this time
 }
 
-// aimedFaults lists the fault classes that can be aimed at a moment.
+// aimedFaults lists the fault classes that can be timed to hit a node in a particular state.
 var aimedFaults = []config.Fault{config.FaultIsolate, config.FaultIsolateInbound, config.FaultLink, config.FaultHalves, config.FaultPause,
 	config.FaultRestart, config.FaultPower, config.FaultPowerAll, config.FaultWipe}
 

@@ -56,7 +56,7 @@ func (d *Disaster) Active() bool { return d.phase >= disasterStrikes }
 // A DisasterPart is one random detail of a disaster.
 type DisasterPart uint8
 
-// The details of a disaster. Their sentences in package replay explain them.
+// These are the random decisions within one disaster. Package replay has a description of each.
 const (
 	PartFirst DisasterPart = iota
 	PartExtra

@@ -50,7 +50,8 @@ type request struct {
 	Visitor  bool   `json:"visitor"`  // whether the visitor's page sends the request
 }
 
-// A response has either the arguments of [page.Render], or a visit, or an error.
+// A response is the result of one request of the browser. It holds a timeline for [page.Render], the state of an
+// interactive session, or an error.
 type response struct {
 	Data    *page.Data  `json:"data"`
 	History string      `json:"history"`

@@ -6,7 +6,8 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-// The logger belongs to the client that calls it, whereas package leasing is a library of the program.
+// The panic occurs in the logger of etcd's client. The report must skip both, and name package leasing, which has called
+// the client.
 func TestACrashNamesTheLibraryThatCallsTheClient(t *testing.T) {
 	const output = `panic: boom
 

@@ -21,8 +21,8 @@ import (
 	"strings"
 )
 
-// Types is the name of the definition that gives each variable its type, and of the goal that a step
-// preserves these types.
+// Types is the name of the definition that gives each variable its type. The proof goal "each step
+// preserves these types" has the same name.
 const Types = "VariableTypes"
 
 const constantTypes = "ConstantTypes"
