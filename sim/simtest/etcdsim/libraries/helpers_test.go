@@ -2,10 +2,12 @@ package libraries
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"testing"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
 
@@ -39,13 +41,21 @@ func contend(t *testing.T, c *simtest.Cluster, ttl int, round func(context.Conte
 		workers.Go(func() {
 			repeat(t, func(ctx context.Context, _ int) {
 				if session, err := concurrency.NewSession(cli, concurrency.WithTTL(ttl)); err == nil {
-					defer session.Close()
+					defer closeSession(session)
 					round(ctx, session)
 				}
 			})
 		})
 	}
 	workers.Wait()
+}
+
+// closeSession tries until the lease is gone. A lock would otherwise stay until its TTL has passed, and a waiter that
+// polls would make millions of calls in that time.
+func closeSession(session *concurrency.Session) {
+	for err := session.Close(); err != nil && !errors.Is(err, rpctypes.ErrLeaseNotFound); err = session.Close() {
+		time.Sleep(time.Second)
+	}
 }
 
 // writeOtherKeys stands for the other users of a cluster. Their updates advance the revision, so that a compaction

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"runtime"
 	"runtime/debug"
+	"runtime/metrics"
 	"strings"
 	"sync"
 	"syscall"
@@ -72,6 +73,7 @@ var runtimeSettings struct {
 	sync.Mutex
 	runs, threads, gcPercent int
 	memoryLimit              int64
+	currentLimit             int64 // memory limit during the runs
 }
 
 // A run normally ends before it has allocated maxUncollectedBytes. The garbage of earlier runs is
@@ -92,7 +94,8 @@ func steadyScheduler() (restore func()) {
 		s.threads = runtime.GOMAXPROCS(1)
 		s.gcPercent = debug.SetGCPercent(-1)
 		s.memoryLimit = debug.SetMemoryLimit(-1) // a negative argument only queries the limit
-		debug.SetMemoryLimit(min(s.memoryLimit, collectGarbage()+maxUncollectedBytes))
+		s.currentLimit = min(s.memoryLimit, collectGarbage()+maxUncollectedBytes)
+		debug.SetMemoryLimit(s.currentLimit)
 	}
 	s.runs++
 	return func() {
@@ -104,6 +107,20 @@ func steadyScheduler() (restore func()) {
 			debug.SetGCPercent(s.gcPercent)
 			runtime.GOMAXPROCS(s.threads)
 		}
+	}
+}
+
+// keepHeadroom raises the memory limit of steadyScheduler if the live heap comes near it. Otherwise the collector would
+// run continuously once a program has made millions of calls, whose records fill the heap.
+func keepHeadroom() {
+	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+	metrics.Read(live)
+	s := &runtimeSettings
+	s.Lock()
+	defer s.Unlock()
+	if wanted := min(s.memoryLimit, 2*int64(live[0].Value.Uint64())); wanted > s.currentLimit {
+		s.currentLimit = wanted
+		debug.SetMemoryLimit(wanted)
 	}
 }
 
@@ -238,6 +255,7 @@ func (c *Cluster) supervise(ended <-chan struct{}) (reason Failure, stalled bool
 		case reason = <-c.abortReason:
 			return reason, false
 		case <-tick.C:
+			keepHeadroom()
 			reason = stall.poll(c)
 		}
 	}
