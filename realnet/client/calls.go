@@ -236,6 +236,9 @@ func (c *Client) DeletePrefix(ctx context.Context, prefix string) (int, error) {
 // it did. If expected is [None], the key must not exist. If wanted is [None], the key is deleted. A mismatch
 // is not an error. After [ErrOutcomeUnknown], the swap may have taken place although swapped is false.
 func (c *Client) CompareAndSwap(ctx context.Context, key string, expected, wanted Option) (swapped bool, err error) {
+	if !expected.Some {
+		expected = None // the bytes of an absent value are not sent, so the comparison below must ignore them too
+	}
 	previous, err := c.TestAndSet(ctx, key, expected, wanted)
 	return err == nil && previous.Equal(expected), err
 }

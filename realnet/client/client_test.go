@@ -164,6 +164,7 @@ func TestCompareAndSwapReportsWhetherItHasSwapped(t *testing.T) {
 		{None, Some([]byte("a")), true},
 		{None, Some([]byte("a")), false},
 		{Some([]byte("a")), None, true},
+		{Option{Bytes: []byte("ignored")}, Some([]byte("b")), true},
 	} {
 		swapped, err := c.CompareAndSwap(testContext(t), "key", step.expected, step.wanted)
 		require.NoError(t, err)

@@ -17,6 +17,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+	"unicode/utf8"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
@@ -77,6 +78,10 @@ const (
 func LogIn(ctx context.Context, cfg LoginConfig) (*Login, error) {
 	if len(cfg.Endpoints) == 0 {
 		return nil, errors.New("arakoon: LoginConfig.Endpoints is empty")
+	}
+	// JSON would replace the invalid bytes, so that different passwords would become equal.
+	if !utf8.ValidString(cfg.User) || !utf8.ValidString(cfg.Password) {
+		return nil, errors.New("arakoon: the name or the password is not valid UTF-8. Next: change it, or use a token or a certificate")
 	}
 	cfg.Timeout = cmp.Or(cfg.Timeout, DefaultResponseTimeout)
 	l := &Login{cfg: cfg, triedAt: time.Now()}

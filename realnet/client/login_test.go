@@ -66,6 +66,13 @@ func TestLogIn_DistinguishesAWrongPasswordFromAWrongPort(t *testing.T) {
 	require.ErrorContains(t, err, "Endpoints is empty")
 }
 
+func TestLogIn_RefusesAPasswordThatJSONWouldAlter(t *testing.T) {
+	cfg := loginAt(t, acceptLogin)
+	cfg.Password = "caf\xff"
+	_, err := LogIn(t.Context(), cfg)
+	require.ErrorContains(t, err, "not valid UTF-8")
+}
+
 func TestLogin_RenewsItsTokenAfterTheContextOfLogInHasEnded(t *testing.T) {
 	var logins atomic.Int32
 	ctx, cancel := context.WithCancel(t.Context())
