@@ -54,9 +54,11 @@ type Config struct {
 	// Token identifies the Client as a user if it has no certificate (see [Admin.NewToken]). Without
 	// TLS, the token is sent in plaintext.
 	Token string
-	// CurrentToken, if not nil, is called for each new connection and replaces Token. To use a password, set it to
-	// the method Token of a [Login], whose token takes precedence over a certificate. It must be safe for concurrent use.
+	// CurrentToken, if not nil, is called for each new connection and replaces Token. It must be safe for concurrent use.
 	CurrentToken func() string
+	// Login, if not nil, identifies the Client as a user with a password (see [LogIn]). It takes precedence over
+	// Token, CurrentToken and a certificate. If a call is denied, the Client logs in again and repeats the call.
+	Login *Login
 	// DialTimeout limits each attempt to connect to an address, and each WHO_MASTER request during
 	// master discovery. If zero, DefaultDialTimeout is used.
 	DialTimeout time.Duration
@@ -159,10 +161,11 @@ func New(cfg Config) (*Client, error) {
 	if len(cfg.Endpoints) == 0 && len(cfg.Nodes) == 0 {
 		return nil, errors.New("arakoon: Config.Endpoints and Config.Nodes are both empty")
 	}
-	for _, a := range cfg.Endpoints {
-		if _, port, err := net.SplitHostPort(a); err != nil || port == "" || strings.Contains(a, "/") {
-			return nil, fmt.Errorf("arakoon: endpoint %q is not host:port", a)
-		}
+	if err := checkEndpoints(cfg.Endpoints); err != nil {
+		return nil, err
+	}
+	if cfg.Login != nil {
+		cfg.CurrentToken = cfg.Login.Token
 	}
 	if cfg.CurrentToken == nil {
 		cfg.CurrentToken = func() string { return cfg.Token }
@@ -203,6 +206,15 @@ func New(cfg Config) (*Client, error) {
 	c.directory.client = c
 	c.endpoints.init(c)
 	return c, nil
+}
+
+func checkEndpoints(endpoints []string) error {
+	for _, a := range endpoints {
+		if _, port, err := net.SplitHostPort(a); err != nil || port == "" || strings.Contains(a, "/") {
+			return fmt.Errorf("arakoon: endpoint %q is not host:port", a)
+		}
+	}
+	return nil
 }
 
 func (c *Client) addNode(n Node) error {

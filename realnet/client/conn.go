@@ -75,6 +75,7 @@ type conn struct {
 	pending      atomic.Int32  // number of requests that have not received a response
 	// members is the membership that the node reported when the connection was opened, or nil.
 	members *clusterinfo.Membership
+	token   string // the token with which the connection was opened
 
 	mu          sync.Mutex
 	queue       []*call // calls that have not been written yet

@@ -143,7 +143,7 @@ func ExampleLogIn() {
 	}
 	defer login.Close()
 
-	c, err := client.New(client.Config{Endpoints: []string{"10.0.0.1:4000"}, CurrentToken: login.Token})
+	c, err := client.New(client.Config{Endpoints: []string{"10.0.0.1:4000"}, Login: login})
 	if err != nil {
 		log.Fatal(err)
 	}

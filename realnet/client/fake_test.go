@@ -33,6 +33,8 @@ type cluster struct {
 	// master is the master that the nodes report, or "" for none.
 	master string
 	sets   int // updates executed
+	// validToken, if not empty, makes the nodes deny the reads, updates and watches of connections with another token.
+	validToken string
 }
 
 // fake is one node. Its hook, if any, may react to a request in its own way.
@@ -180,6 +182,7 @@ func (f *fake) serve(nc net.Conn) {
 	var buf []byte
 	var s wire.Scanner
 	prologue := false
+	var token string
 	chunk := make([]byte, 4096)
 	for {
 		n, err := nc.Read(chunk)
@@ -199,6 +202,7 @@ func (f *fake) serve(nc net.Conn) {
 				f.identify(nc)
 				return
 			}
+			token = wire.PrologueToken(buf[:used])
 			prologue, buf = true, buf[used:]
 		}
 		for {
@@ -214,11 +218,19 @@ func (f *fake) serve(nc net.Conn) {
 				return
 			}
 			buf = buf[size:]
-			if !f.handle(nc, r) {
+			if f.denies(token, r) {
+				_, _ = nc.Write(wire.AppendError(nil, command.CodeDenied, "anonymous has no role"))
+			} else if !f.handle(nc, r) {
 				return
 			}
 		}
 	}
+}
+
+func (c *cluster) denies(token string, r wire.Request) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.validToken != "" && token != c.validToken && (r.Update != nil || r.Query != nil || r.Op == wire.OpWatch)
 }
 
 func (f *fake) clusterID() string { return cmp.Or(f.id, "ricky") }

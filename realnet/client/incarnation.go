@@ -80,6 +80,7 @@ func commonIncarnation(all []identity, cluster string) error {
 type link struct {
 	nc      net.Conn
 	address string
+	token   string                  // the token in the prologue
 	members *clusterinfo.Membership // as reported on nc, or nil if the node was not asked
 	// prologue must precede the first request. It is empty if it has been sent.
 	prologue []byte
@@ -94,11 +95,12 @@ func (n *node) open(ctx context.Context, a affinity) (l link, err error) {
 	if l.nc, l.address, err = n.dial(ctx); err != nil {
 		return l, err
 	}
+	l.token = c.cfg.CurrentToken()
 	if c.cfg.FixedNodes && len(c.endpoints.list) == 0 || n.skipsMembers() {
-		l.prologue = c.prologue()
+		l.prologue = c.prologue(l.token)
 		return l, nil
 	}
-	request := append(c.prologue(), membersRequest()...)
+	request := append(c.prologue(l.token), membersRequest()...)
 	_, l.members, err = c.readMembers(ctx, l.nc, request, readMembersReply)
 	if err == nil {
 		return l, nil
@@ -117,7 +119,7 @@ func (n *node) open(ctx context.Context, a affinity) (l link, err error) {
 	}
 	// The node runs the OCaml Arakoon, or it rejects this client. In the latter case the request will
 	// fail in the same way, and must report that as its own outcome.
-	l.prologue = c.prologue()
+	l.prologue = c.prologue(l.token)
 	l.nc, l.address, err = n.dial(ctx)
 	return l, err
 }

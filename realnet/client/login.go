@@ -2,7 +2,6 @@ package client
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/tls"
@@ -42,7 +41,8 @@ type LoginConfig struct {
 	AllowLocal bool
 }
 
-// Login holds the token of a user who has logged in with a password, and renews it before it expires.
+// Login holds the token of a user who has logged in with a password. It renews the token before it expires,
+// and when a node has denied a call of a Client that has it as [Config.Login].
 // Several Clients of one cluster may share a Login. It is safe for concurrent use.
 type Login struct {
 	cfg   LoginConfig
@@ -50,8 +50,25 @@ type Login struct {
 	stop  context.CancelFunc
 	token atomic.Value // a string, which is empty while access control is off
 
-	mu      sync.Mutex
-	triedAt time.Time
+	mu   sync.Mutex
+	last renewal // the most recent login, which may be in flight
+	// deniedAt is the time at which a denied call last started a login.
+	deniedAt time.Time
+}
+
+// renewal is one login in the background.
+type renewal struct {
+	began time.Time
+	done  chan struct{} // closed once the login has succeeded or failed
+}
+
+// wait returns when the login has ended or has been in flight for limit, or when ctx is done.
+func (r renewal) wait(ctx context.Context, limit time.Duration) {
+	select {
+	case <-r.done:
+	case <-time.After(limit - time.Since(r.began)):
+	case <-ctx.Done():
+	}
 }
 
 const (
@@ -64,30 +81,42 @@ const (
 	// loginGracePeriod is how long a login may delay the attempt at the next address, or a new connection. It is shorter
 	// than the timeout of a survey of the nodes, so that a slow login does not make a healthy node appear to be down.
 	loginGracePeriod = 500 * time.Millisecond
+	// deniedPeriod is the minimum interval between the logins that denied calls start. A denial does not show whether
+	// the token is invalid or the user lacks a role, and each login costs the node a password check.
+	deniedPeriod = time.Second
+	// deniedGracePeriod is how long a login may delay the error of a denied call.
+	deniedGracePeriod = 3 * time.Second
 	// outageGracePeriod is how long a Login with AllowLocal waits for a login with a master. It is also how long it
 	// waits for the other nodes once one has responded to a local login.
 	outageGracePeriod = 2 * time.Second
 )
 
-// LogIn verifies a password with the cluster. Pass the method Token of the result as
-// [Config.CurrentToken], and call [Login.Close] when the Client is no longer needed. ctx limits only
-// this call.
+// LogIn verifies a password with the cluster. Pass the result as [Config.Login], and call [Login.Close]
+// when the Client is no longer needed. ctx limits only this call. If access control is off, LogIn accepts
+// any password.
 //
-// LogIn returns [ErrDenied] if the name or the password is wrong, and [ErrUnavailable] if it has tried
-// every endpoint without success. If access control is off, it accepts any password.
+// It returns [ErrDenied] if the name or the password is wrong. Otherwise it tries every endpoint, and
+// returns [ErrUnavailable] if one of them may accept a later attempt. If none will, it returns [ErrTLS], or
+// [ErrRefused], for example because the endpoints are not etcd ports.
 func LogIn(ctx context.Context, cfg LoginConfig) (*Login, error) {
 	if len(cfg.Endpoints) == 0 {
 		return nil, errors.New("arakoon: LoginConfig.Endpoints is empty")
+	}
+	if err := checkEndpoints(cfg.Endpoints); err != nil {
+		return nil, err
 	}
 	// JSON would replace the invalid bytes, so that different passwords would become equal.
 	if !utf8.ValidString(cfg.User) || !utf8.ValidString(cfg.Password) {
 		return nil, errors.New("arakoon: the name or the password is not valid UTF-8. Next: change it, or use a token or a certificate")
 	}
-	cfg.Timeout = cmp.Or(cfg.Timeout, DefaultResponseTimeout)
-	l := &Login{cfg: cfg, triedAt: time.Now()}
+	if cfg.Timeout <= 0 {
+		cfg.Timeout = DefaultResponseTimeout
+	}
+	l := &Login{cfg: cfg, last: renewal{began: time.Now(), done: make(chan struct{})}}
 	if err := l.renew(ctx); err != nil {
 		return nil, err
 	}
+	close(l.last.done)
 	l.ctx, l.stop = context.WithCancel(context.Background())
 	go l.refresh()
 	return l, nil
@@ -112,23 +141,51 @@ func (l *Login) refresh() {
 // token, and calls fail with [ErrDenied] once that is no longer valid.
 func (l *Login) Token() string {
 	l.mu.Lock()
-	defer l.mu.Unlock()
-	if time.Since(l.triedAt) > renewalPeriod {
-		l.triedAt = time.Now()
-		wait, done := context.WithTimeout(l.ctx, loginGracePeriod)
-		go func() {
-			defer done()
-			_ = l.renew(l.ctx) // the previous token may still be valid, and otherwise the request is denied
-		}()
-		<-wait.Done()
+	if time.Since(l.last.began) > renewalPeriod {
+		l.startRenewal()
 	}
+	last := l.last
+	l.mu.Unlock()
+	last.wait(context.Background(), loginGracePeriod)
+	return l.current()
+}
+
+func (l *Login) current() string {
 	token, _ := l.token.Load().(string)
 	return token
 }
 
+// replace is called after a node has denied a call on a connection with the given token. It reports whether
+// another token is available, for which it logs in again if necessary. A token becomes invalid when the password
+// is set, even to the same value, and an empty one when access control is turned on.
+func (l *Login) replace(ctx context.Context, denied string) bool {
+	if l.current() != denied {
+		return true
+	}
+	l.mu.Lock()
+	if time.Since(l.deniedAt) > deniedPeriod {
+		l.deniedAt = time.Now()
+		l.startRenewal()
+	}
+	last := l.last
+	l.mu.Unlock()
+	last.wait(ctx, deniedGracePeriod)
+	return l.current() != denied
+}
+
+// startRenewal starts a login in the background. l.mu must be held.
+func (l *Login) startRenewal() {
+	done := make(chan struct{})
+	l.last = renewal{began: time.Now(), done: done}
+	go func() {
+		defer close(done)
+		_ = l.renew(l.ctx) // the previous token may still be valid, and otherwise the request is denied
+	}()
+}
+
 // renew obtains a new token. With AllowLocal it resorts to a local login, unless it already has a better token.
 func (l *Login) renew(ctx context.Context) error {
-	token, _ := l.token.Load().(string)
+	token := l.current()
 	if !l.cfg.AllowLocal || token != "" && !command.IsLocalToken(token) {
 		return l.logInWithMaster(ctx, l.cfg.Timeout)
 	}
@@ -136,17 +193,21 @@ func (l *Login) renew(ctx context.Context) error {
 	if err == nil || errors.Is(err, ErrDenied) {
 		return err
 	}
-	return l.logInLocally(ctx)
+	if err := l.logInLocally(ctx); err != nil || ctx.Err() == nil {
+		return err
+	}
+	return l.failure(ctx.Err())
 }
 
 // logInWithMaster tries the addresses until one has accepted or refused the password. It starts the next attempt when
 // one has failed or is slow, because a stalled node would otherwise delay every login.
-func (l *Login) logInWithMaster(ctx context.Context, timeout time.Duration) (err error) {
+func (l *Login) logInWithMaster(ctx context.Context, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	addresses := l.cfg.Endpoints
 	results := make(chan error, len(addresses))
-	for started, failed := 0, 0; failed < len(addresses); {
+	var failures []error
+	for started := 0; len(failures) < len(addresses); {
 		if started < len(addresses) {
 			address := addresses[started]
 			go func() {
@@ -159,15 +220,23 @@ func (l *Login) logInWithMaster(ctx context.Context, timeout time.Duration) (err
 			started++
 		}
 		select {
-		case err = <-results:
+		case err := <-results:
 			if err == nil || errors.Is(err, ErrDenied) {
 				return err
 			}
-			failed++
+			failures = append(failures, err)
 		case <-time.After(loginGracePeriod):
 		}
 	}
-	return &Error{Op: loginOp, Key: l.cfg.User, Err: ErrUnavailable, Cause: err}
+	if i := slices.IndexFunc(failures, Retryable); i >= 0 {
+		return failures[i]
+	}
+	return failures[0]
+}
+
+// failure returns the error for a login that a later attempt may complete.
+func (l *Login) failure(cause error) *Error {
+	return &Error{Op: loginOp, Key: l.cfg.User, Err: ErrUnavailable, Cause: cause}
 }
 
 // loginOp is Error.Op for a failed login.
@@ -212,7 +281,7 @@ func isLoginRefusal(err error) bool {
 }
 
 // authenticate logs in at one address, and returns the token, which is empty while access control is off. The login is
-// local unless localToken is empty.
+// local unless localToken is empty. Any error is an *Error.
 func (l *Login) authenticate(ctx context.Context, address, localToken string) (token string, err error) {
 	body, _ := json.Marshal(map[string]string{"name": l.cfg.User, "password": l.cfg.Password}) // strings are always encodable
 	// The dialer performs the TLS handshake, and every node accepts this host name.
@@ -224,17 +293,34 @@ func (l *Login) authenticate(ctx context.Context, address, localToken string) (t
 	dial := func(context.Context, string, string) (net.Conn, error) { return dialer.DialUnnamed(ctx, address) }
 	response, err := (&http.Transport{DialContext: dial, DisableKeepAlives: true}).RoundTrip(request)
 	if err != nil {
-		return "", certs.Explain(err)
+		failure := l.failure(certs.Explain(err))
+		if isTLSMistake(failure.Cause) {
+			failure.Err = ErrTLS
+			failure.Endpoint = address
+		}
+		return "", failure
 	}
 	defer func() { _ = response.Body.Close() }() // only read
 	var result struct{ Token, Message string }
-	switch err := json.NewDecoder(io.LimitReader(response.Body, 1<<16)).Decode(&result); {
+	text, err := io.ReadAll(io.LimitReader(response.Body, 1<<16))
+	switch {
 	case err != nil:
-		return "", fmt.Errorf("%s is not an etcd port that admits this client (%s)", address, response.Status)
+		return "", l.failure(fmt.Errorf("%s: %w", address, err))
+	case json.Unmarshal(text, &result) != nil || result.Token == "" && result.Message == "":
+		result.Message = fmt.Sprintf("this is not an etcd port that admits this client (%s)", response.Status)
 	case strings.Contains(result.Message, "authentication failed"):
 		return "", &Error{Op: loginOp, Key: l.cfg.User, Endpoint: address, Err: ErrDenied, Message: "the name or the password is wrong"}
-	case result.Token == "" && !strings.Contains(result.Message, "authentication is not enabled"):
-		return "", fmt.Errorf("%s: %s", address, result.Message)
+	case result.Token != "" || strings.Contains(result.Message, "authentication is not enabled"):
+		return result.Token, nil
 	}
-	return result.Token, nil
+	failure := l.failure(fmt.Errorf("%s: %s", address, result.Message))
+	if !isTemporaryStatus(response.StatusCode) {
+		failure.Err = ErrRefused
+	}
+	return "", failure
+}
+
+// isTemporaryStatus reports whether a request that a node or a proxy has refused with this HTTP status may succeed later.
+func isTemporaryStatus(status int) bool {
+	return status >= http.StatusInternalServerError || status == http.StatusTooManyRequests || status == http.StatusRequestTimeout
 }

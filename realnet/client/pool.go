@@ -208,12 +208,12 @@ func (p *pool) open() {
 
 // sendExclusive sends a request on a connection that is not shared with other requests. The boolean
 // result reports whether the request may have been executed.
-func (n *node) sendExclusive(ctx context.Context, op wire.Op, frame []byte, a affinity) (wire.Reply, bool, error) {
-	c, err := n.getIdle(ctx, a)
+func (n *node) sendExclusive(ctx context.Context, r *request) (wire.Reply, bool, error) {
+	c, err := n.getIdle(ctx, r.affinity)
 	if err != nil {
 		return wire.Reply{}, false, err
 	}
-	reply, sent, err := c.do(ctx, op, frame, a)
+	reply, sent, err := r.do(ctx, c)
 	n.putIdle(c, err)
 	return reply, sent, err
 }
@@ -226,7 +226,7 @@ func (n *node) resendSlowRead(ctx context.Context, r *request) (wire.Reply, stri
 		return wire.Reply{}, n.name, err
 	}
 	defer c.end(errRetired)
-	reply, _, err := c.do(ctx, r.op, r.frame, r.affinity)
+	reply, _, err := r.do(ctx, c)
 	return reply, c.endpoint, err
 }
 
@@ -267,6 +267,7 @@ func (n *node) connect(ctx context.Context, a affinity, stall stallPolicy, stall
 	}
 	c := newConn(n, l.nc, n.name+" ("+l.address+")", stall, stallTimeout)
 	c.members = l.members
+	c.token = l.token
 	if err := n.startLoops(c, l); err != nil {
 		c.end(err)
 		return nil, err
@@ -316,8 +317,8 @@ func (n *node) forget(c *conn) {
 }
 
 // prologue returns the first bytes of a connection. The cluster ID must be known.
-func (c *Client) prologue() []byte {
-	return wire.AppendPrologueWithToken(nil, c.endpoints.clusterID(), c.cfg.CurrentToken())
+func (c *Client) prologue(token string) []byte {
+	return wire.AppendPrologueWithToken(nil, c.endpoints.clusterID(), token)
 }
 
 // dial connects to the named node at address, or to any node if name is empty.

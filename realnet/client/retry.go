@@ -81,6 +81,7 @@ type request struct {
 	exclusive bool
 	affinity  affinity
 	stalls    int // number of attempts that hit the stall timeout
+	denials   int // number of attempts that were denied
 }
 
 // timeout returns how long to wait for the response to r, or 0 if only the context limits the wait.
@@ -125,7 +126,7 @@ func (r *request) send(ctx context.Context, n *node) (reply wire.Reply, endpoint
 // appropriate.
 func (r *request) sendOn(ctx context.Context, n *node) (reply wire.Reply, endpoint string, sent bool, err error) {
 	if r.exclusive {
-		reply, sent, err = n.sendExclusive(ctx, r.op, r.frame, r.affinity)
+		reply, sent, err = n.sendExclusive(ctx, r)
 		return reply, n.name, sent, err
 	}
 	if r.stalls > 0 && !r.update {
@@ -140,8 +141,35 @@ func (r *request) sendOn(ctx context.Context, n *node) (reply wire.Reply, endpoi
 	if err != nil {
 		return reply, n.name, false, err
 	}
-	reply, sent, err = conn.do(ctx, r.op, r.frame, r.affinity)
+	reply, sent, err = r.do(ctx, conn)
 	return reply, conn.endpoint, sent, err
+}
+
+// maxRepeatedDenials is how often a denied call is repeated with another token. The first attempt may have used an
+// old connection, and the second a token from just before the password was set.
+const maxRepeatedDenials = 2
+
+// do sends r on c, like conn.do. If the node denies r and the Client's login provides another token, it retires c and
+// returns errRetired, so that the caller repeats r on a new connection. A denied update was not executed.
+func (r *request) do(ctx context.Context, c *conn) (reply wire.Reply, sent bool, err error) {
+	reply, sent, err = c.do(ctx, r.op, r.frame, r.affinity)
+	denied := err == nil && reply.Err != nil && reply.Err.Code == command.CodeDenied
+	if !denied || !c.node.client.replaceToken(ctx, c.token, &r.denials) {
+		return reply, sent, err
+	}
+	if c.stall == stallCloses {
+		c.end(errRetired) // the pending reads are repeated too, because a busy connection would never drain
+	} else {
+		c.drain()
+	}
+	return wire.Reply{}, false, errRetired
+}
+
+// replaceToken reports whether a call that was denied with the given token should be repeated with another one.
+// It adds the denial to the count of that call.
+func (c *Client) replaceToken(ctx context.Context, token string, denials *int) bool {
+	*denials++
+	return c.cfg.Login != nil && *denials <= maxRepeatedDenials && c.cfg.Login.replace(ctx, token)
 }
 
 // countStall records a stalled attempt, which doubles the stall timeout of the next one. Without

@@ -125,6 +125,8 @@ type watchState struct {
 	last     *node      // the node that most recently served the watch, or nil
 	attempts attemptLog // attempts since the watch was last served
 	rounds   int        // unsuccessful passes over all nodes since the watch was last served
+	denials  int        // passes that were denied since the watch was last served
+	token    string     // the token of the most recent connection
 }
 
 // trace passes everything that the watch yields to the functions from Config.TraceWatch.
@@ -193,7 +195,12 @@ func (w *watchState) round(ctx context.Context) (served bool, err error) {
 		}
 	}
 	endpoints.refresh()
-	return false, w.fatalError()
+	err = w.fatalError()
+	if errors.Is(err, ErrDenied) && w.client.replaceToken(ctx, w.token, &w.denials) {
+		w.attempts.failures = nil
+		return w.round(ctx)
+	}
+	return false, err
 }
 
 // nodes returns the nodes to try, with the node that most recently served the watch moved to the
@@ -236,6 +243,7 @@ func (w *watchState) follow(ctx context.Context, n *node) (served bool, err erro
 	if err != nil {
 		return false, err
 	}
+	w.token = l.token
 	nc := l.nc
 	defer nc.Close()
 	if err := n.admit(l.members); err != nil {
@@ -257,6 +265,7 @@ func (w *watchState) follow(ctx context.Context, n *node) (served bool, err erro
 			w.last = n
 			w.attempts = attemptLog{op: wire.OpWatch, key: w.prefix}
 			w.rounds = 0
+			w.denials = 0
 			w.client.directory.startPolling(n)
 		}
 		// The node sends a message at least twice per lease period.

@@ -226,6 +226,9 @@ func NewClient(a *term.App, cfg *config.Config) (*client.Client, error) {
 	}
 	c := client.Config{Endpoints: cfg.Endpoints, Cluster: cfg.ClusterID, TLS: d.TLS, TLSOptional: d.Optional,
 		CurrentToken: cfg.CurrentToken, PageTimeout: a.Flags.Timeout}
+	if cfg.Login != nil {
+		c.Login = a.Login
+	}
 	for _, n := range cfg.Nodes {
 		c.Nodes = append(c.Nodes, client.Node{Name: n.Name, Addresses: address.Join(n.IPs, n.ClientPort)})
 	}

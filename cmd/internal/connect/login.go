@@ -18,8 +18,8 @@ import (
 // logIn logs in as the user in --user, and makes cfg present the token. A command that loads its configuration
 // repeatedly logs in only the first time, so that it continues without a master.
 func logIn(a *term.App, cfg *config.Config) error {
-	cfg.Login = a.Login
 	if a.Login != nil {
+		cfg.Login = a.Login.Token
 		return nil
 	}
 	ctx := cmp.Or(a.Ctx, context.Background())
@@ -48,8 +48,8 @@ func logIn(a *term.App, cfg *config.Config) error {
 		return explainLogin(err)
 	}
 	context.AfterFunc(ctx, login.Close)
-	a.Login = login.Token
-	cfg.Login = a.Login
+	a.Login = login
+	cfg.Login = login.Token
 	return nil
 }
 

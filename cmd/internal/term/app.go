@@ -11,6 +11,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
+	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
 // App holds the state of one invocation of the arakoon command.
@@ -25,8 +26,8 @@ type App struct {
 	Ctx context.Context
 	// EtcdFlags is true if this process runs a node that was started with etcd's flags.
 	EtcdFlags bool
-	// Login returns the current token of --user. It is nil until the command has logged in.
-	Login func() string
+	// Login holds the token of --user. It is nil until the command has logged in.
+	Login *client.Login
 	// ForOutage is true if the command has the annotation ForOutage.
 	ForOutage bool
 }
