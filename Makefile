@@ -7,6 +7,7 @@ MAKEFLAGS += --no-print-directory
 AGAIN =
 ARGS =
 CHECK =
+GATE =
 PART =
 RUN =
 SHORT =
@@ -86,7 +87,7 @@ bench: ## Compare performance with etcd and with an earlier version (RUN=regexp 
 
 # These variables are passed through the environment, so that a regular expression needs no extra quoting.
 override RUN := $(value RUN)
-export AGAIN PART RUN SHORT STATUS SUITE
+export AGAIN GATE PART RUN SHORT STATUS SUITE
 
 ##@ Releases and continuous integration
 
@@ -96,5 +97,5 @@ release: ## Build binaries, packages, images, the chart and the site into bin/re
 ci: ## Run everything that a change must pass
 	@.ci/run
 
-nightly: ## Run or resume the long tests, which take hours (PART=2/4 RUN=regexp AGAIN=1; STATUS=1 documents the results)
+nightly: ## Run or resume the long tests, which take hours (GATE=1 PART=2/4 RUN=regexp AGAIN=1; STATUS=1 documents the results)
 	@.ci/nightly
