@@ -194,6 +194,14 @@ func TestLostLog_DoesNotApplyIfTheNewLogBeginsAtTheOlderCheckpoint(t *testing.T)
 	require.False(t, followerAfterLostLog(false).OlderCheckpointLacksLog())
 }
 
+func TestPreferredBackoff_EndsOnlyWithARequestToResign(t *testing.T) {
+	n := inspect(newStage(stage.Options(1)).Boot())
+	n.Waiting = []*cluster.Request{{}, {Admin: cluster.CheckpointNow}}
+	require.False(t, n.askedToResign())
+	n.Waiting = append(n.Waiting, &cluster.Request{Admin: cluster.DropMaster, Resigns: true})
+	require.True(t, n.askedToResign())
+}
+
 func TestMaxQueued_ExceedsTheWaitingRequestsOnlyAfterAForwardedUpdate(t *testing.T) {
 	for _, forwarded := range []bool{false, true} {
 		n := inspect(newStage(stage.Options(1)).Boot())

@@ -50,9 +50,14 @@ func (n *node) checkAction(e *core.Event) {
 	w.Report(n.Truth.HandOvers.Traced(n.Seat, n.Life, e))
 	w.Report(n.Truth.StepDowns.Traced(n.Seat, n.Life, now, n.Period(), w.Opts.Eligible(n.Voters()).Len() == 1, e))
 	n.Truth.Preferred.Traced(n.Seat, n.Life, now, e)
-	if e.Action == core.ActStepDown && slices.ContainsFunc(n.Waiting, func(r *cluster.Request) bool { return r.Admin != nil }) {
+	if e.Action == core.ActStepDown && n.askedToResign() {
 		n.Truth.Preferred.Resigned(n.Seat)
 	}
+}
+
+// askedToResign reports whether the node is executing an operator's request to give up leadership.
+func (n *node) askedToResign() bool {
+	return slices.ContainsFunc(n.Waiting, func(r *cluster.Request) bool { return r.Resigns || r.Stops })
 }
 
 // checkStep executes the event in the proved specification. It then evaluates the invariants of the

@@ -47,6 +47,7 @@ type Request struct {
 	Op      workload.Operation
 	Admin   AdminOp // set instead of Op for an admin request
 	Stops   bool    // the admin request shuts the process down
+	Resigns bool    // the admin request makes the master give up leadership, and the process keeps running
 	Encoded []byte
 	Node    uint8
 	Sent    int64 // simulated time at which the request was sent

@@ -136,7 +136,7 @@ func (w *World) Inject(what config.Fault, who *Node, span int64) {
 // DropMaster sends n an admin request to step down, if n is running.
 func (w *World) DropMaster(n *Node) {
 	if n.Up {
-		w.SendAdmin(n, DropMaster, nil)
+		w.SendAdmin(n, DropMaster, nil).Resigns = true
 	}
 }
 

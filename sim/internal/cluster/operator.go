@@ -93,9 +93,9 @@ func (m *Nemesis) drawAdminOp(slot uint32) {
 	w.Counts[config.FaultAdminRequest]++
 	switch what {
 	case adminHandOver:
-		w.SendAdmin(master, HandOver(""), nil)
+		w.SendAdmin(master, HandOver(""), nil).Resigns = true
 	case adminHandOverTo:
-		w.SendAdmin(master, HandOver(config.NodeName(drawn.Seat)), nil)
+		w.SendAdmin(master, HandOver(config.NodeName(drawn.Seat)), nil).Resigns = true
 	case adminWaive:
 		w.SendAdmin(master, Waive(w.Opts.Datacentre(drawn.Seat), true), nil)
 	case adminRestore:

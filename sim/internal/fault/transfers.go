@@ -17,7 +17,7 @@ func transferRepeatedly(w *cluster.World, _ *cluster.Node, span int64) {
 				if w.Nodes[master].Up && w.Voters().Len() > 1 {
 					w.TookEffect(cause)
 				}
-				w.SendAdmin(w.Nodes[master], cluster.HandOver(""), nil)
+				w.SendAdmin(w.Nodes[master], cluster.HandOver(""), nil).Resigns = true
 			}
 		})
 	}

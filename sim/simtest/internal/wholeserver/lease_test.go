@@ -129,8 +129,11 @@ func (v *verifier) checkLeaseResponse(x *exchange, i int) bool {
 			// The guest may write no keys, so it must not keep the lease of another user alive.
 			_, denial := s.LeaseQuery(x.user, r.ID, true)
 			l := s.lease(r.ID)
-			return l.TTL == r.TTL && s.revision() == r.Header.Revision && (l.ID == 0 || denial == nil && l.Owner == x.user)
+			return l.TTL == r.TTL && s.revision() >= r.Header.Revision && (l.ID == 0 || denial == nil && l.Owner == x.user)
 		})
+		// A keep-alive waits only for the entries that concern its lease, so its header may trail a put that has returned.
+		// etcd takes that header from the local store too. The response must still be true at that revision.
+		v.explain(x, m, local, func(s state) bool { return s.lease(r.ID).TTL == r.TTL && s.revision() == r.Header.Revision })
 		if answers && r.TTL > 0 {
 			v.checkPromise(x, m, r.ID, x.sent[i].at+seconds(r.TTL))
 		}
