@@ -66,7 +66,7 @@ func (c *fingerprintCache) of(policy *auth.Policy) uint64 {
 }
 
 // checkCredential returns an error with CodeDenied if u names a certificate or a password that policy no
-// longer accepts.
+// longer accepts. The Go client recognizes a changed password by the end of the message.
 func checkCredential(policy *auth.Policy, u command.Update) error {
 	as, signed := u.(command.UpdateAs)
 	switch {

@@ -56,8 +56,11 @@ type Config struct {
 	Token string
 	// CurrentToken, if not nil, is called for each new connection and replaces Token. It must be safe for concurrent use.
 	CurrentToken func() string
-	// Login, if not nil, identifies the Client as a user with a password (see [LogIn]). It takes precedence over
-	// Token, CurrentToken and a certificate. If a call is denied, the Client logs in again and repeats the call.
+	// Login, if not nil, identifies the Client as a user with a password (see [LogIn]). It replaces Token and
+	// CurrentToken. If a node rejects its token, the Client logs in again and repeats the call.
+	//
+	// The token takes precedence over a certificate. A Login has no token while access control is off, and the
+	// connections that are opened meanwhile act as the user of the certificate until one of their calls is denied.
 	Login *Login
 	// DialTimeout limits each attempt to connect to an address, and each WHO_MASTER request during
 	// master discovery. If zero, DefaultDialTimeout is used.
@@ -210,8 +213,12 @@ func New(cfg Config) (*Client, error) {
 
 func checkEndpoints(endpoints []string) error {
 	for _, a := range endpoints {
-		if _, port, err := net.SplitHostPort(a); err != nil || port == "" || strings.Contains(a, "/") {
+		_, port, err := net.SplitHostPort(a)
+		if err != nil || port == "" || strings.Contains(a, "/") {
 			return fmt.Errorf("arakoon: endpoint %q is not host:port", a)
+		}
+		if number, err := net.LookupPort("tcp", port); err != nil || number == 0 {
+			return fmt.Errorf("arakoon: endpoint %q has an invalid port", a)
 		}
 	}
 	return nil

@@ -185,7 +185,7 @@ func (d *directory) fetchMembers(ctx context.Context, n *node) (m *clusterinfo.M
 	ctx, cancel := context.WithTimeout(ctx, 2*d.client.cfg.DialTimeout)
 	defer cancel()
 	// A denial starts no login, because an idle program would otherwise try an outdated password at every poll.
-	r := request{op: wire.OpUserHook, frame: membersRequest(), affinity: thisNode, denials: maxRepeatedDenials}
+	r := request{op: wire.OpUserHook, frame: membersRequest(), affinity: thisNode, rejections: maxRejections}
 	reply, _, err := n.sendExclusive(ctx, &r)
 	if reply.Err != nil && !mayRetry(reply.Err.Code, false) {
 		n.skipMembersUntil.Store(new(time.Now().Add(membersRetryInterval)))

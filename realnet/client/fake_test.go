@@ -219,7 +219,7 @@ func (f *fake) serve(nc net.Conn) {
 			}
 			buf = buf[size:]
 			if f.denies(token, r) {
-				_, _ = nc.Write(wire.AppendError(nil, command.CodeDenied, "anonymous has no role"))
+				_, _ = nc.Write(wire.AppendError(nil, command.CodeDenied, "anonymous has no role; "+wire.MsgUnknownToken))
 			} else if !f.handle(nc, r) {
 				return
 			}

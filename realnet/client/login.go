@@ -20,6 +20,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
+	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
 // LoginConfig holds the settings of a [Login]. User, Password and Endpoints are required.
@@ -42,7 +43,7 @@ type LoginConfig struct {
 }
 
 // Login holds the token of a user who has logged in with a password. It renews the token before it expires,
-// and when a node has denied a call of a Client that has it as [Config.Login].
+// and when a node has rejected it in a call of a Client that has it as [Config.Login].
 // Several Clients of one cluster may share a Login. It is safe for concurrent use.
 type Login struct {
 	cfg   LoginConfig
@@ -51,23 +52,32 @@ type Login struct {
 	token atomic.Value // a string, which is empty while access control is off
 
 	mu   sync.Mutex
-	last renewal // the most recent login, which may be in flight
-	// deniedAt is the time at which a denied call last started a login.
-	deniedAt time.Time
+	last *renewal // the most recent login, which may be in flight
 }
 
 // renewal is one login in the background.
 type renewal struct {
 	began time.Time
-	done  chan struct{} // closed once the login has succeeded or failed
+	done  chan struct{} // closed once err is final
+	err   error
 }
 
-// wait returns when the login has ended or has been in flight for limit, or when ctx is done.
-func (r renewal) wait(ctx context.Context, limit time.Duration) {
+// wait reports whether the login has ended. It waits until the login has been in flight for limit, or ctx is done.
+func (r *renewal) wait(ctx context.Context, limit time.Duration) (ended bool) {
 	select {
 	case <-r.done:
 	case <-time.After(limit - time.Since(r.began)):
 	case <-ctx.Done():
+	}
+	return r.ended()
+}
+
+func (r *renewal) ended() bool {
+	select {
+	case <-r.done:
+		return true
+	default:
+		return false
 	}
 }
 
@@ -81,11 +91,11 @@ const (
 	// loginGracePeriod is how long a login may delay the attempt at the next address, or a new connection. It is shorter
 	// than the timeout of a survey of the nodes, so that a slow login does not make a healthy node appear to be down.
 	loginGracePeriod = 500 * time.Millisecond
-	// deniedPeriod is the minimum interval between the logins that denied calls start. A denial does not show whether
-	// the token is invalid or the user lacks a role, and each login costs the node a password check.
-	deniedPeriod = time.Second
-	// deniedGracePeriod is how long a login may delay the error of a denied call.
-	deniedGracePeriod = 3 * time.Second
+	// failurePeriod is how long calls get the error of a failed login instead of starting another one. A busy program
+	// with an outdated password would otherwise keep a node checking it.
+	failurePeriod = time.Second
+	// rejectedGracePeriod is how long a call waits for a login before it counts as a failed attempt.
+	rejectedGracePeriod = 3 * time.Second
 	// outageGracePeriod is how long a Login with AllowLocal waits for a login with a master. It is also how long it
 	// waits for the other nodes once one has responded to a local login.
 	outageGracePeriod = 2 * time.Second
@@ -112,7 +122,7 @@ func LogIn(ctx context.Context, cfg LoginConfig) (*Login, error) {
 	if cfg.Timeout <= 0 {
 		cfg.Timeout = DefaultResponseTimeout
 	}
-	l := &Login{cfg: cfg, last: renewal{began: time.Now(), done: make(chan struct{})}}
+	l := &Login{cfg: cfg, last: &renewal{began: time.Now(), done: make(chan struct{})}}
 	if err := l.renew(ctx); err != nil {
 		return nil, err
 	}
@@ -155,31 +165,59 @@ func (l *Login) current() string {
 	return token
 }
 
-// replace is called after a node has denied a call on a connection with the given token. It reports whether
-// another token is available, for which it logs in again if necessary. A token becomes invalid when the password
-// is set, even to the same value, and an empty one when access control is turned on.
-func (l *Login) replace(ctx context.Context, denied string) bool {
-	if l.current() != denied {
-		return true
-	}
+// passwordChangedText ends the denial of an update that was in flight when the password was set.
+const passwordChangedText = "has changed since the login"
+
+// rejectsToken reports whether a node has denied a call because of the token of its connection, and not because the
+// user lacks a role. A token becomes invalid when the password is set, even to the same value. An empty one becomes
+// insufficient when access control is turned on.
+func rejectsToken(e *command.Error, token string) bool {
+	return e != nil && e.Code == command.CodeDenied &&
+		(token == "" || strings.HasSuffix(e.Message, wire.MsgUnknownToken) || strings.HasSuffix(e.Message, passwordChangedText))
+}
+
+// replace returns nil once another token than the rejected one is available, for which it logs in again if necessary.
+// Otherwise it returns the error of that login, or errSameToken.
+func (l *Login) replace(ctx context.Context, rejected string) error {
 	l.mu.Lock()
-	if time.Since(l.deniedAt) > deniedPeriod {
-		l.deniedAt = time.Now()
+	// A renewal stores its token before it ends, so the token must be read second.
+	due := l.last.ended() && (l.last.err == nil || time.Since(l.last.began) > failurePeriod)
+	if l.current() != rejected {
+		l.mu.Unlock()
+		return nil
+	}
+	if l.ctx.Err() != nil {
+		l.mu.Unlock()
+		return errSameToken
+	}
+	if due {
 		l.startRenewal()
 	}
 	last := l.last
 	l.mu.Unlock()
-	last.wait(ctx, deniedGracePeriod)
-	return l.current() != denied
+
+	switch ended := last.wait(ctx, rejectedGracePeriod); {
+	case !ended:
+		return l.failure(errNoResponse)
+	case last.err != nil:
+		return last.err
+	case l.current() == rejected || command.IsLocalToken(l.current()):
+		return errSameToken
+	default:
+		return nil
+	}
 }
+
+// errSameToken means that a Login has no token with more rights than the rejected one.
+var errSameToken = errors.New("no other token is available")
 
 // startRenewal starts a login in the background. l.mu must be held.
 func (l *Login) startRenewal() {
-	done := make(chan struct{})
-	l.last = renewal{began: time.Now(), done: done}
+	r := &renewal{began: time.Now(), done: make(chan struct{})}
+	l.last = r
 	go func() {
-		defer close(done)
-		_ = l.renew(l.ctx) // the previous token may still be valid, and otherwise the request is denied
+		r.err = l.renew(l.ctx)
+		close(r.done)
 	}()
 }
 
@@ -239,6 +277,20 @@ func (l *Login) failure(cause error) *Error {
 	return &Error{Op: loginOp, Key: l.cfg.User, Err: ErrUnavailable, Cause: cause}
 }
 
+// failureAt returns the error for a connection to address that has failed.
+func (l *Login) failureAt(address string, cause error) *Error {
+	failure := l.failure(cause)
+	failure.Endpoint = address
+	switch {
+	case isTLSMistake(cause):
+		failure.Err = ErrTLS
+	case strings.Contains(cause.Error(), "malformed HTTP"): // package net/http has no type for this error
+		failure.Err = ErrRefused
+		failure.Cause = fmt.Errorf("%s is not an etcd port, because it does not respond with HTTP", address)
+	}
+	return failure
+}
+
 // loginOp is Error.Op for a failed login.
 const loginOp = "LOGIN"
 
@@ -293,19 +345,16 @@ func (l *Login) authenticate(ctx context.Context, address, localToken string) (t
 	dial := func(context.Context, string, string) (net.Conn, error) { return dialer.DialUnnamed(ctx, address) }
 	response, err := (&http.Transport{DialContext: dial, DisableKeepAlives: true}).RoundTrip(request)
 	if err != nil {
-		failure := l.failure(certs.Explain(err))
-		if isTLSMistake(failure.Cause) {
-			failure.Err = ErrTLS
-			failure.Endpoint = address
-		}
-		return "", failure
+		return "", l.failureAt(address, certs.Explain(err))
 	}
 	defer func() { _ = response.Body.Close() }() // only read
 	var result struct{ Token, Message string }
 	text, err := io.ReadAll(io.LimitReader(response.Body, 1<<16))
 	switch {
 	case err != nil:
-		return "", l.failure(fmt.Errorf("%s: %w", address, err))
+		return "", l.failureAt(address, err)
+	case response.StatusCode == http.StatusUpgradeRequired:
+		return "", l.failureAt(address, &certs.Error{Reason: certs.PeerUsesTLS})
 	case json.Unmarshal(text, &result) != nil || result.Token == "" && result.Message == "":
 		result.Message = fmt.Sprintf("this is not an etcd port that admits this client (%s)", response.Status)
 	case strings.Contains(result.Message, "authentication failed"):

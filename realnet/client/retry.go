@@ -78,10 +78,10 @@ type request struct {
 	update bool
 	// exclusive is true if the request needs a connection of its own, because it may be slow or its
 	// failure may close the connection.
-	exclusive bool
-	affinity  affinity
-	stalls    int // number of attempts that hit the stall timeout
-	denials   int // number of attempts that were denied
+	exclusive  bool
+	affinity   affinity
+	stalls     int // number of attempts that hit the stall timeout
+	rejections int // number of attempts whose token was rejected
 }
 
 // timeout returns how long to wait for the response to r, or 0 if only the context limits the wait.
@@ -145,31 +145,49 @@ func (r *request) sendOn(ctx context.Context, n *node) (reply wire.Reply, endpoi
 	return reply, conn.endpoint, sent, err
 }
 
-// maxRepeatedDenials is how often a denied call is repeated with another token. The first attempt may have used an
-// old connection, and the second a token from just before the password was set.
-const maxRepeatedDenials = 2
+// maxRejections is how often a call is repeated with another token. Each connection of a pool may have an old one,
+// and the password may be set again meanwhile. The limit ends a call whose login is at another cluster.
+const maxRejections = 8
 
-// do sends r on c, like conn.do. If the node denies r and the Client's login provides another token, it retires c and
-// returns errRetired, so that the caller repeats r on a new connection. A denied update was not executed.
+// do sends r on c, like conn.do. If the node rejects the token of c and the Client's login provides another one, it
+// retires c and returns errRetired, so that the caller repeats r on a new connection. A denied update was not executed.
 func (r *request) do(ctx context.Context, c *conn) (reply wire.Reply, sent bool, err error) {
 	reply, sent, err = c.do(ctx, r.op, r.frame, r.affinity)
-	denied := err == nil && reply.Err != nil && reply.Err.Code == command.CodeDenied
-	if !denied || !c.node.client.replaceToken(ctx, c.token, &r.denials) {
+	if err != nil {
 		return reply, sent, err
 	}
-	if c.stall == stallCloses {
+	err = c.node.client.replaceToken(ctx, reply.Err, c.token, &r.rejections)
+	switch {
+	case err == nil:
+		return reply, sent, nil
+	case err != errRetired:
+	case c.stall == stallCloses:
 		c.end(errRetired) // the pending reads are repeated too, because a busy connection would never drain
-	} else {
+	default:
 		c.drain()
 	}
-	return wire.Reply{}, false, errRetired
+	return wire.Reply{}, false, err
 }
 
-// replaceToken reports whether a call that was denied with the given token should be repeated with another one.
-// It adds the denial to the count of that call.
-func (c *Client) replaceToken(ctx context.Context, token string, denials *int) bool {
-	*denials++
-	return c.cfg.Login != nil && *denials <= maxRepeatedDenials && c.cfg.Login.replace(ctx, token)
+// replaceToken handles the error response, if any, to a call on a connection with the given token. rejections
+// counts the attempts of that call whose token was rejected.
+//
+// It returns errRetired if the call should be repeated with a new token, and another error if the login has failed
+// for now. It returns nil if the response is final. If a login has failed for good, it adds the reason to the response.
+func (c *Client) replaceToken(ctx context.Context, response *command.Error, token string, rejections *int) error {
+	if c.cfg.Login == nil || *rejections >= maxRejections || !rejectsToken(response, token) {
+		return nil
+	}
+	switch err := c.cfg.Login.replace(ctx, token); {
+	case err == nil:
+		*rejections++
+		return errRetired
+	case Retryable(err):
+		return err
+	case err != errSameToken:
+		response.Message += fmt.Sprintf(" (%v)", err)
+	}
+	return nil
 }
 
 // countStall records a stalled attempt, which doubles the stall timeout of the next one. Without

@@ -122,11 +122,11 @@ type watchState struct {
 	yield    func(Batch, error) bool
 	onOutage func(error)
 
-	last     *node      // the node that most recently served the watch, or nil
-	attempts attemptLog // attempts since the watch was last served
-	rounds   int        // unsuccessful passes over all nodes since the watch was last served
-	denials  int        // passes that were denied since the watch was last served
-	token    string     // the token of the most recent connection
+	last       *node      // the node that most recently served the watch, or nil
+	attempts   attemptLog // attempts since the watch was last served
+	rounds     int        // unsuccessful passes over all nodes since the watch was last served
+	rejections int        // passes whose token was rejected since the watch was last served
+	token      string     // the token of the most recent connection
 }
 
 // trace passes everything that the watch yields to the functions from Config.TraceWatch.
@@ -195,12 +195,22 @@ func (w *watchState) round(ctx context.Context) (served bool, err error) {
 		}
 	}
 	endpoints.refresh()
-	err = w.fatalError()
-	if errors.Is(err, ErrDenied) && w.client.replaceToken(ctx, w.token, &w.denials) {
-		w.attempts.failures = nil
-		return w.round(ctx)
+	if w.retriesLogin(ctx) {
+		return false, nil
 	}
-	return false, err
+	return false, w.fatalError()
+}
+
+// retriesLogin reports whether a node has rejected the token of the last pass, and a later pass may have another one.
+func (w *watchState) retriesLogin(ctx context.Context) bool {
+	for _, f := range w.attempts.failures {
+		response, _ := errors.AsType[*command.Error](f.Err)
+		if err := w.client.replaceToken(ctx, response, w.token, &w.rejections); err != nil {
+			w.attempts.failures = []Failure{{f.Endpoint, err}} // the denials must not end a later pass
+			return true
+		}
+	}
+	return false
 }
 
 // nodes returns the nodes to try, with the node that most recently served the watch moved to the
@@ -265,7 +275,7 @@ func (w *watchState) follow(ctx context.Context, n *node) (served bool, err erro
 			w.last = n
 			w.attempts = attemptLog{op: wire.OpWatch, key: w.prefix}
 			w.rounds = 0
-			w.denials = 0
+			w.rejections = 0
 			w.client.directory.startPolling(n)
 		}
 		// The node sends a message at least twice per lease period.

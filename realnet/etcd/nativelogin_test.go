@@ -2,7 +2,6 @@ package etcd
 
 import (
 	"context"
-	"errors"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -28,12 +27,12 @@ func (c *cluster) logInNatively(user, password string) *client.Client {
 	return native
 }
 
-// A single call may still be denied here, because a busy machine can delay a login for longer than the call waits.
-func TestABusyNativeClientRecoversWhenItsPasswordIsSetAgain(t *testing.T) {
+func TestABusyNativeClientIsNotDeniedWhenItsTokenBecomesInvalid(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, guard.Limits{})
-	c.addAlice()
 	alice := c.logInNatively("alice", "secret")
+	require.NoError(t, alice.Set(c.ctx, "b/1", nil), "access control is off")
+	c.addAlice()
 	require.NoError(t, alice.Set(c.ctx, "a/1", nil))
 
 	busy, stop := context.WithCancel(c.ctx)
@@ -41,16 +40,16 @@ func TestABusyNativeClientRecoversWhenItsPasswordIsSetAgain(t *testing.T) {
 	for range 4 {
 		readers.Go(func() error {
 			for {
-				if _, err := alice.Get(busy, "a/1"); err != nil && !errors.Is(err, client.ErrDenied) {
+				if _, err := alice.Get(busy, "a/1"); err != nil {
 					return err
 				}
 			}
 		})
 	}
-	require.NoError(t, c.root.Admin().SetPassword(c.ctx, "alice", "secret"))
-	nettest.Eventually(t, "alice may write", func() bool { return alice.Set(c.ctx, "a/2", nil) == nil })
-	_, err := alice.Get(c.ctx, "a/2")
-	require.NoError(t, err)
+	for range 2 {
+		require.NoError(t, c.root.Admin().SetPassword(c.ctx, "alice", "secret"))
+		require.NoError(t, alice.Set(c.ctx, "a/2", nil))
+	}
 	stop()
 	require.ErrorIs(t, readers.Wait(), context.Canceled)
 

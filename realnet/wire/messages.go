@@ -22,6 +22,10 @@ const (
 // CodeMaxConnections. Clients match on this text, so it must not change.
 const MsgBusy = "too many requests are waiting: nothing was done, try again later"
 
+// MsgUnknownToken ends the message of a denial if the token of the connection is invalid. Clients match on this
+// text, so it must not change.
+const MsgUnknownToken = "the token does not belong to any user"
+
 // MsgTLSOnly is sent with CodeNotSupported when a client connects without TLS to a port that
 // requires it. Clients match on this text, so it must not change.
 const MsgTLSOnly = "this port speaks TLS only: give the client the cluster's CA (tls_ca_cert)"

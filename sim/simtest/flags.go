@@ -14,7 +14,7 @@ import (
 )
 
 var (
-	seedFlag     = flag.Uint64("simtest.seed", 0, "run only this seed")
+	seedFlag     = flag.Uint64("simtest.seed", 0, "run only this seed, unless it is 0")
 	seedsFlag    = flag.Int("simtest.seeds", 0, "run this many seeds, overriding Config.Seeds")
 	fromFlag     = flag.String("simtest.from", "1", "first `seed`, or \"random\"")
 	forFlag      = flag.Duration("simtest.for", 0, "start new seeds for this long in each call of Run, overriding Config.Seeds")

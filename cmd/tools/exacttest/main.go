@@ -27,6 +27,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 )
 
 const usage = `Usage: exacttest [build and test flags] [packages] [flags of the test binary]
@@ -66,16 +67,36 @@ func run(args []string) error {
 	if err != nil {
 		return err
 	}
-	// An interrupt also reaches go test. This process outlives it, and removes the overlay.
-	signal.Notify(make(chan os.Signal, 1), os.Interrupt)
-	cmd := exec.Command("go", append([]string{"test", "-overlay=" + overlay}, args...)...)
+	cmd := exec.Command("go", withOverlay(args, overlay)...)
 	cmd.Stdout = os.Stdout
 	cmd.Stderr = os.Stderr
-	return cmd.Run()
+	// This process passes signals on and outlives go test, so that it can remove the overlay.
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	go func() {
+		for s := range signals {
+			_ = cmd.Process.Signal(s) // fails only if the process has exited
+		}
+	}()
+	return cmd.Wait()
+}
+
+// withOverlay returns the arguments of the go command. The flag -C must remain the first one.
+func withOverlay(args []string, overlay string) []string {
+	first := 0
+	if len(args) > 0 && strings.HasPrefix(args[0], "-C=") {
+		first = 1
+	} else if len(args) > 1 && args[0] == "-C" {
+		first = 2
+	}
+	return slices.Concat([]string{"test"}, args[:first], []string{"-overlay=" + overlay}, args[first:])
 }
 
 func isOverlayFlag(arg string) bool {
-	name, _, _ := strings.Cut(arg, "=")
+	name, _, _ := strings.Cut(strings.TrimLeft(arg, `'"`), "=") // GOFLAGS may contain quotes
 	return name == "-overlay" || name == "--overlay"
 }
 

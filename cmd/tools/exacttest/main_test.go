@@ -40,3 +40,9 @@ func TestUnsuitableToolchainsAreRefused(t *testing.T) {
 func TestASecondOverlayIsRefused(t *testing.T) {
 	assert.ErrorContains(t, run([]string{"-overlay=other.json", "."}), "only one overlay")
 }
+
+func TestTheDirectoryFlagStaysFirst(t *testing.T) {
+	require.Equal(t, []string{"test", "-overlay=o"}, withOverlay(nil, "o"))
+	require.Equal(t, []string{"test", "-C", "dir", "-overlay=o", "."}, withOverlay([]string{"-C", "dir", "."}, "o"))
+	require.Equal(t, []string{"test", "-C=dir", "-overlay=o", "."}, withOverlay([]string{"-C=dir", "."}, "o"))
+}

@@ -104,7 +104,7 @@ func (s *session) logDenial(message string) string {
 		if s.userToken.text == "" {
 			return message + "; the certificate does not identify a user of etcd, as in etcd: pass --user"
 		}
-		return message + "; the token does not belong to any user"
+		return message + "; " + wire.MsgUnknownToken
 	}
 	if s.unverified == nil {
 		return message
