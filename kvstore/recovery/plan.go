@@ -9,6 +9,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/kvstore/archive"
 )
 
 // Options specifies the input of Examine.
@@ -192,4 +193,21 @@ func (p *Plan) listMembers() {
 		}
 	}
 	slices.SortFunc(p.Members, func(a, b core.Member) int { return strings.Compare(a.Name, b.Name) })
+}
+
+// LaterPoint returns the latest point that the old cluster has written to the archive c, if that is after the recovery
+// point. c may be nil.
+func (p *Plan) LaterPoint(c *archive.Catalog) (later archive.Point, found bool) {
+	if c == nil {
+		return later, false
+	}
+	for _, tl := range c.Timelines {
+		if writer := tl.Genesis(); writer == nil || writer.Cluster != p.Cluster {
+			continue
+		}
+		for _, r := range tl.Ranges() {
+			later = r.To
+		}
+	}
+	return later, later.Instance > p.Through
 }

@@ -57,6 +57,24 @@ func TestRecover_RefusesWhileARunningMemberHasNewerData(t *testing.T) {
 	require.Contains(t, m.ok("m10", "arakoon cluster recover"), "--yes")
 }
 
+func TestRecover_WarnsOnlyIfTheArchiveHasNewerData(t *testing.T) {
+	t.Parallel()
+	m := newMachines(t)
+	m.ok("m10", "mkdir /mnt/backups")
+	m.bootstrap(fileOf("backup_destination = /mnt/backups\n", 0), 0)
+	m.await("m10", "arakoon backup create")
+	m.stopService("m10")
+	require.NotContains(t, m.ok("m10", "cp -r data earlier; arakoon cluster recover 2>&1"), "later")
+	m.startService("m10")
+	m.await("m10", "arakoon set shape round")
+	m.await("m10", "arakoon backup create")
+	m.stopService("m10")
+
+	require.Contains(t, m.ok("m10", "rm -r data; mv earlier data; arakoon cluster recover 2>&1"), "holds a later point")
+	m.writeConfig(fileOf("backup_destination = /mnt/lost\n", 0), 0)
+	require.Contains(t, m.ok("m10", "arakoon cluster recover --yes 2>&1"), "backup_destination cannot be read")
+}
+
 func TestUnusableLog_IsSetAsideBesideASuccessor(t *testing.T) {
 	t.Parallel()
 	m := newMachines(t)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/openvstorage/arakoon-go/cmd/internal/backupcmd"
 	"github.com/openvstorage/arakoon-go/cmd/internal/connect"
 	"github.com/openvstorage/arakoon-go/cmd/internal/datafile"
 	"github.com/openvstorage/arakoon-go/cmd/internal/members"
@@ -21,6 +22,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/internal/serve"
 	"github.com/openvstorage/arakoon-go/cmd/internal/term"
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/remedy"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/recovery"
 	"github.com/openvstorage/arakoon-go/realnet/config"
@@ -269,6 +271,7 @@ func (r *recoverReport) run(ctx context.Context) error {
 	if r.ahead = p.Ahead(r.responses); len(r.ahead) > 0 && r.flags.yes {
 		return errors.Join(r.print(), fmt.Errorf("%w while a running member holds more than these files. Nothing was changed. Next: %s", recovery.ErrRefused, r.aheadAdvice()))
 	}
+	r.app.PrintWarnings(r.archiveWarnings(ctx))
 	now := time.Now()
 	err := p.Consented()
 	switch {
@@ -288,6 +291,28 @@ func (r *recoverReport) run(ctx context.Context) error {
 		return term.WithFileAdvice(err)
 	}
 	return r.print()
+}
+
+// archiveWarnings reports whether the backup archive has updates that the recovery would give up. A destination
+// that cannot be read is no obstacle, because it may have been lost with the other nodes.
+func (r *recoverReport) archiveWarnings(ctx context.Context) []string {
+	location := r.cfg.BackupDestination
+	if location == "" || r.flags.clone {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, r.app.Flags.Timeout)
+	defer cancel()
+	destination, err := backupcmd.OpenSource(ctx, r.app, location)
+	if err != nil {
+		return []string{fmt.Sprintf("backup_destination cannot be read (%s), so it may hold later updates than these files. "+
+			"Next: check that with arakoon backup list", remedy.Split(err).Problem)}
+	}
+	defer destination.Close()
+	if later, found := r.plan.LaterPoint(destination.Catalog); found {
+		return []string{fmt.Sprintf("the archive %s holds a later point than these files: %v. Next: to keep those updates, "+
+			"move the files of %s away and run arakoon restore --replace instead", location, later, r.node.Name)}
+	}
+	return nil
 }
 
 func (r *recoverReport) rehearse(now time.Time) error {
