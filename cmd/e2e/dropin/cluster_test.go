@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -116,17 +115,10 @@ func TestAComposeFileRunsWithAVolumeThatEveryoneCanWrite(t *testing.T) {
 
 func TestASingleNodeNotifiesSystemdAndIsManagedThroughItsClientURL(t *testing.T) {
 	m := newMembers(t, 1, "http", "http")[0]
-	socket := fmt.Sprint("@notify-", os.Getpid())
-	systemd, err := net.ListenPacket("unixgram", socket)
-	require.NoError(t, err)
-	defer systemd.Close()
-	m.env = append(m.env, "NOTIFY_SOCKET="+socket)
+	systemd := m.listenAsSystemd()
 	m.set("LISTEN_PEER_URLS=http://localhost:0", "INITIAL_ADVERTISE_PEER_URLS=", "INITIAL_CLUSTER=", "VERSION=3.5.0")
 	start(m)
-	message := make([]byte, len("READY=1"))
-	_, _, err = systemd.ReadFrom(message)
-	require.NoError(t, err)
-	require.Equal(t, "READY=1", string(message))
+	require.Regexp(t, "^READY=1\n", systemd())
 	require.Regexp(t, `^etcd Version: 3\.7\.`, eventually(t, m.binary, "--version"))
 
 	admin := []string{"-H", "Arakoon-Node: m0", "-H", "Arakoon-Cluster: token"}

@@ -4,7 +4,9 @@ package dropin
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -39,6 +41,35 @@ func (m *member) requireEtcdctlFails(args ...string) string {
 	return err.Error()
 }
 
+// listenAsSystemd returns a function that waits for the next notification of the member.
+func (m *member) listenAsSystemd() (next func() string) {
+	socket := fmt.Sprint("@notify-", rand.Text())
+	conn, err := net.ListenPacket("unixgram", socket)
+	require.NoError(m.t, err)
+	m.t.Cleanup(func() { _ = conn.Close() })
+	m.env = append(m.env, "NOTIFY_SOCKET="+socket)
+	return func() string {
+		message := make([]byte, 4096)
+		require.NoError(m.t, conn.SetReadDeadline(time.Now().Add(timeout)))
+		n, _, err := conn.ReadFrom(message)
+		require.NoError(m.t, err)
+		return string(message[:n])
+	}
+}
+
+func TestAConvertedMemberServesOnceItHasNotifiedSystemd(t *testing.T) {
+	s := newSite(t, etcdcluster.Current, 3, "http")
+	s.startEtcd()
+	s.write()
+	s.stop()
+	m := s.members[2]
+	systemd := m.listenAsSystemd()
+	s.launchArakoon(s.members...)
+	for !strings.HasPrefix(systemd(), "READY=1") {
+	}
+	require.Equal(t, "200", httpStatus(m.clients+"/readyz"))
+}
+
 func TestConversionAcknowledgesNothingOnOneDiskAndSurvivesTheLossOfItsFounder(t *testing.T) {
 	s := newSite(t, etcdcluster.Current, 3, "http")
 	s.startEtcd()
@@ -50,8 +81,13 @@ func TestConversionAcknowledgesNothingOnOneDiskAndSurvivesTheLossOfItsFounder(t 
 	for _, m := range others {
 		go m.blockCopy(t.Context())
 	}
+	systemd := founder.listenAsSystemd()
 	s.launchArakoon(s.members...)
 	founder.waitOutput("has copied 0%", "status")
+	for message := ""; !strings.Contains(message, "has no master"); {
+		message = systemd()
+		require.NotContains(t, message, "READY")
+	}
 
 	for i, m := range s.members {
 		m.requireEtcdctlFails("put", "key", "refused", "--command-timeout=1s")

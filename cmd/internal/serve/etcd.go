@@ -31,8 +31,9 @@ func (o *NodeOptions) load() (*config.Config, []config.Warning, error) {
 	return config.Load(o.Config)
 }
 
-// announceLikeEtcd logs the messages for which scripts wait, as soon as the node is ready.
-func (r *runningNode) announceLikeEtcd(ready func() error) {
+// announceLikeEtcd logs the messages for which scripts wait, as soon as the node is ready. After a conversion, it
+// first calls ready and closes started.
+func (r *runningNode) announceLikeEtcd(ready func() error, started chan<- struct{}) {
 	if r.node.WaitReady(context.Background()) != nil {
 		return // the node has stopped
 	}
@@ -40,6 +41,7 @@ func (r *runningNode) announceLikeEtcd(ready func() error) {
 		if err := ready(); err != nil {
 			r.log.Error("failed to record the end of the conversion, which the next start repeats", "reason", err)
 		}
+		close(started)
 	}
 	r.log.Info("ready to serve client requests")
 	for _, address := range r.section.Listen.Etcd {

@@ -170,11 +170,17 @@ func RunNode(a *term.App, o *NodeOptions) error {
 	if o.single && len(cfg.Nodes) == 1 {
 		printQuickStart(a, cfg, n)
 	}
+	// systemd does not wait for a master, because the first node of a cluster could then never finish starting. A
+	// conversion has already waited for all members, and scripts expect the cluster to serve once they have started.
+	started := make(chan struct{})
+	if ready == nil {
+		close(started)
+	}
 	if o.Etcd != nil {
-		go r.announceLikeEtcd(ready)
+		go r.announceLikeEtcd(ready, started)
 	}
 	replayEarlySignal(a, signals)
-	return serve(a, r, signals)
+	return serve(a, r, started, signals)
 }
 
 // runningNode is the node of this process. Its Server is replaced whenever the node reopens its
@@ -307,11 +313,11 @@ func allowNewNodes(srv *server.Server, started *config.Config) {
 	}
 }
 
-// serve handles signals until the node is stopped or fails.
-func serve(a *term.App, r *runningNode, signals <-chan os.Signal) error {
+// serve handles signals until the node is stopped or fails. It notifies systemd once started is closed.
+func serve(a *term.App, r *runningNode, started <-chan struct{}, signals <-chan os.Signal) error {
 	log := r.log
 	o := r.options
-	stopping := systemd.Announce(r.status, log.Logger)
+	stopping := systemd.Announce(r.status, started, log.Logger)
 	removed := r.removed()
 	for {
 		select {

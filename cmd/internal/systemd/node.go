@@ -10,27 +10,43 @@ import (
 // statusEvery is the interval at which the systemd status line is refreshed.
 const statusEvery = time.Second
 
-// Announce notifies systemd that the node is ready and keeps its status line up to date. The caller
-// must call the returned function when the node begins to shut down.
-//
-// Ready means that the node's ports and files are open. Readiness does not require a master,
-// because otherwise the first node of a cluster could never finish starting.
-func Announce(status func() replica.Status, log *slog.Logger) (stopping func()) {
+// startExtension is the time for which a starting node asks systemd to wait, at every statusEvery.
+const startExtension = time.Minute
+
+// Announce notifies systemd that the node is ready as soon as the channel ready is closed, and keeps its status line
+// up to date. The caller must call the returned function when the node begins to shut down.
+func Announce(status func() replica.Status, ready <-chan struct{}, log *slog.Logger) (stopping func()) {
 	if socket() == "" {
 		return func() {}
 	}
 	line := func() string { return describe(status()) }
-	if err := notify("READY=1\nSTATUS=" + line()); err != nil {
-		log.Warn("failed to notify systemd that the node is ready, so systemd may stop it: check the unit's Type and NotifyAccess", "reason", err)
-	}
 	stop := make(chan struct{})
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		updateStatus(line, stop)
+		if awaitReady(line, ready, stop) {
+			if err := notify("READY=1\nSTATUS=" + line()); err != nil {
+				log.Warn("failed to notify systemd that the node is ready, so systemd may stop it: check the unit's Type and NotifyAccess", "reason", err)
+			}
+			updateStatus(line, stop)
+		}
 		_ = notify("STOPPING=1\nSTATUS=stopping") // on error, systemd still notices the process exit
 	}()
 	return func() { close(stop); <-ended }
+}
+
+// awaitReady keeps systemd waiting until ready is closed. It returns false if stop is closed first.
+func awaitReady(line func() string, ready, stop <-chan struct{}) bool {
+	for tick := time.Tick(statusEvery); ; {
+		select {
+		case <-ready:
+			return true
+		case <-stop:
+			return false
+		case <-tick:
+			ExtendStart(line(), startExtension)
+		}
+	}
 }
 
 // updateStatus sends the status line to systemd whenever it changes, until stop is closed.

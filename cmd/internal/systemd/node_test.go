@@ -13,7 +13,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
-func TestReadyWithoutAMasterThenStopping(t *testing.T) {
+func TestStartingThenReadyWithoutAMasterThenStopping(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "notify")
 	manager, err := net.ListenPacket("unixgram", path)
 	require.NoError(t, err)
@@ -27,8 +27,17 @@ func TestReadyWithoutAMasterThenStopping(t *testing.T) {
 		return string(b[:n])
 	}
 
-	stopping := Announce(func() replica.Status { return replica.Status{Name: "n0"} }, slog.Default())
-	require.Equal(t, "READY=1\nSTATUS=n0 has no master. Next: arakoon status", next())
+	ready := make(chan struct{})
+	stopping := Announce(func() replica.Status { return replica.Status{Name: "n0"} }, ready, slog.Default())
+	const status = "STATUS=n0 has no master. Next: arakoon status"
+	const extension = "EXTEND_TIMEOUT_USEC=60000000\n" + status
+	require.Equal(t, extension, next())
+	close(ready)
+	message := next()
+	for message == extension {
+		message = next()
+	}
+	require.Equal(t, "READY=1\n"+status, message)
 	stopping()
 	for next() != "STOPPING=1\nSTATUS=stopping" { // on a slow machine a status comes first
 	}
