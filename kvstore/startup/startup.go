@@ -8,6 +8,7 @@
 //	only --wal-dir holds a log                               set the log aside and Join, but never Bootstrap
 //	empty, remains of etcd                                   refuse
 //	empty, a cluster responds                                Join if it has a place for the node, or else refuse
+//	the same, unresolved name                                Wait, if that name may be the node's place
 //	empty, may bootstrap         Bootstrap                   Bootstrap
 //	empty, may not bootstrap     Join                        Wait
 //
@@ -17,6 +18,7 @@ package startup
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -50,6 +52,8 @@ type Config struct {
 	DefaultClusterID bool
 	// SameEndpoint reports whether two addresses lead to the same node, also if they are spelled differently.
 	SameEndpoint func(a, b string) bool
+	// Resolves reports whether all host names in an address can be resolved now. If it is nil, they always can.
+	Resolves func(address string) bool
 	// PeerURLs formats an address for an error message.
 	PeerURLs func(address string) string
 }
@@ -116,6 +120,8 @@ type Decision struct {
 	// SetAside is true if the node's files must be set aside first. This applies to blank files with another Name
 	// or ClusterID, and to the log of an emptied node.
 	SetAside bool
+	// Unresolved is set if the node waits because a host name cannot be resolved yet. It holds the address with that name.
+	Unresolved string
 }
 
 // maxListening limits the time for which a node listens before it bootstraps. The members of a running cluster
@@ -208,6 +214,10 @@ func decideForEmptyNode(c Config, peers []recovery.Peer, decision Decision) (_ D
 			continue
 		}
 		address, err := placeIn(c, p)
+		if unresolved, ok := errors.AsType[unresolvedError](err); ok {
+			decision.Unresolved = string(unresolved)
+			continue
+		}
 		if err != nil {
 			refusal = cmp.Or(refusal, err)
 			continue
@@ -219,6 +229,9 @@ func decideForEmptyNode(c Config, peers []recovery.Peer, decision Decision) (_ D
 		return decision, nil
 	}
 	switch {
+	case decision.Unresolved != "":
+		decision.Action = Wait
+		return decision, nil
 	case !c.Existing:
 		decision.Action = Bootstrap
 	case c.Alone:
@@ -254,8 +267,8 @@ func placeIn(c Config, p recovery.Peer) (address string, err error) {
 		return c.Address, nil // the peer has no vote or runs release 0.4.0, so only the cluster can decide
 	}
 	place := p.Places[k]
-	if address := c.spellingAmong(place.Addresses); address != "" {
-		return address, nil
+	if address, err := c.find(place.Addresses); address != "" || err != nil {
+		return address, err
 	}
 	return "", fmt.Errorf("this empty node has the peer URL %s, but the cluster of %s lists another for its member %s (%s). "+
 		"Next: check that the URLs in --initial-cluster lead to the right cluster. If the member has moved, record its "+
@@ -269,12 +282,31 @@ func reservationIn(c Config, p recovery.Peer) (address string, err error) {
 			reserved = append(reserved, place.Addresses...)
 		}
 	}
-	if address := c.spellingAmong(reserved); address != "" {
-		return address, nil
+	if address, err := c.find(reserved); address != "" || err != nil {
+		return address, err
 	}
 	return "", fmt.Errorf("the cluster of %s has no member %s, and nobody has added the peer URL %s (added URLs: %s). "+
 		"Next: check --name, and that the URLs in --initial-cluster lead to the right cluster. If this node is new to "+
 		"it, run etcdctl member add %[2]s --peer-urls %[3]s", p.Name, c.Name, c.PeerURLs(c.Address), c.describe(reserved))
+}
+
+// unresolvedError is an address with a host name that cannot be resolved yet.
+type unresolvedError string
+
+func (e unresolvedError) Error() string { return "cannot resolve " + string(e) }
+
+// find is like spellingAmong, but returns an unresolvedError if the result may change once a host name resolves. The
+// record of a new pod often appears only after its start.
+func (c *Config) find(addresses []string) (string, error) {
+	if address := c.spellingAmong(addresses); address != "" || len(addresses) == 0 || c.Resolves == nil {
+		return address, nil
+	}
+	for _, address := range slices.Concat(addresses, []string{c.Address}) {
+		if !c.Resolves(address) {
+			return "", unresolvedError(address)
+		}
+	}
+	return c.spellingAmong(addresses), nil // a record may have appeared since the first comparison
 }
 
 // spellingAmong returns the first of the addresses that leads to the node, or "" if there is none.

@@ -132,6 +132,30 @@ func TestDecide_AnEmptyNodeJoinsOnlyAClusterThatHasItsPlace(t *testing.T) {
 	}
 }
 
+func TestDecide_WaitsInsteadOfRefusingOnlyWhileARelevantNameDoesNotResolve(t *testing.T) {
+	decide := func(unresolved string, p recovery.Peer) (Decision, error) {
+		c := etcdConfig(stateNew)
+		c.Resolves = func(address string) bool { return address != unresolved }
+		return Decide(c, Directory{}, []recovery.Peer{p})
+	}
+	for _, p := range []recovery.Peer{cluster("ours", place("c", "name")), cluster("ours", place("", "name"))} {
+		for _, unresolved := range []string{"name", "at c"} {
+			decision, err := decide(unresolved, p)
+			require.NoError(t, err)
+			require.Equal(t, Wait, decision.Action)
+			require.Equal(t, unresolved, decision.Unresolved)
+		}
+		_, err := decide("another member", p)
+		require.Error(t, err)
+	}
+
+	_, err := decide("at c", cluster("ours", place("a", "at a")))
+	require.ErrorContains(t, err, "nobody has added")
+	decision, err := decide("at c", cluster("ours", place("c", "at c")))
+	require.NoError(t, err)
+	require.Equal(t, Join, decision.Action, "equal names need no lookup")
+}
+
 func TestDecide_LeavesTheAddressToAClusterThatCannotReportIt(t *testing.T) {
 	for _, p := range []recovery.Peer{cluster("x"), cluster("x", core.Place{Name: "c", Anywhere: true})} {
 		decision, err := Decide(etcdConfig(noToken), Directory{}, []recovery.Peer{p})

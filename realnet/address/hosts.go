@@ -162,6 +162,12 @@ func SameResolvedEndpoint(a, b string) bool {
 	return SameEndpoint(a, b) || shareEndpoint(a, b, resolve)
 }
 
+// Resolves reports whether every host of a formatted address can be resolved. It may block like SameResolvedEndpoint.
+func Resolves(formatted string) bool {
+	a, _ := ParseAnnounced(formatted) // an invalid address has no hosts
+	return !slices.ContainsFunc(a.IPs, func(host string) bool { return len(resolve(host)) == 0 })
+}
+
 // resolve returns the IP addresses of a host, or nil if it cannot be resolved within a few seconds.
 func resolve(host string) (ips []string) {
 	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)

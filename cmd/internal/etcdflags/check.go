@@ -85,7 +85,7 @@ func (s *settings) startupConfig(cfg *config.Config) startup.Config {
 	return startup.Config{
 		Name: self.Name, Address: self.LogAddress(), ClusterID: cfg.ClusterID, Existing: cfg.ExplicitBootstrap,
 		Alone: len(cfg.Nodes) == 1, EtcdFlags: true, DefaultClusterID: !s.isSet("initial-cluster-token"),
-		SameEndpoint: address.SameResolvedEndpoint,
+		SameEndpoint: address.SameResolvedEndpoint, Resolves: address.Resolves,
 		PeerURLs: func(text string) string {
 			a, _ := address.Parse(text) // an invalid address has no URLs
 			return strings.Join(a.URLs(a.MessagingPort, cfg.Nodes[0].TLSCert != ""), ",")
@@ -146,6 +146,12 @@ func (s *settings) awaitDecision(ctx context.Context, cfg *config.Config, progre
 		peers := prober.Ask(ctx, nil, rc.Nodes[1:])
 		if decision, err = startup.Decide(c, s.directory, peers); err != nil || decision.Action != startup.Wait {
 			return decision, err
+		}
+		if decision.Unresolved != "" {
+			progress.report(fmt.Sprintf("this node has no data, and waits until %s resolves, to find out whether the cluster "+
+				"expects it at %s. Next: check the DNS records, and the peer URLs in etcdctl member list",
+				c.PeerURLs(decision.Unresolved), c.PeerURLs(c.Address)))
+			continue
 		}
 		progress.report("this node has no data, and waits for a running member of the cluster that it must join: " +
 			describePeers(peers, "it has no cluster") + ". Next: check that its disk is mounted and that the other members " +
