@@ -137,6 +137,11 @@ func addressOfMember(cfg *Config, m *core.Member, relocated bool, announced addr
 	if slices.ContainsFunc(announced.IPs, address.Wildcard) {
 		announced.IPs = known.IPs
 	}
+	// After "etcdctl member update", a member may keep its flags for good. Clients still reach it as it has announced.
+	if recorded && announced.ClientPort != 0 && address.SameEndpoint(announced.String(), m.Former) {
+		announced.IPs = known.IPs
+		announced.MessagingPort = known.MessagingPort
+	}
 	// Protocol version 6 announces no client port. An announcement from another address than the recorded one
 	// is outdated, or comes from a process that the master has not accepted as the member.
 	if announced.ClientPort == 0 || recorded && !slices.Equal(announced.Messaging(), known.Messaging()) {

@@ -53,3 +53,16 @@ func TestStatusHTML_ShowsAChangeOfMembers(t *testing.T) {
 	require.Equal(t, []string{"far:7"}, d.Membership.Find("c").Addresses())
 	require.Regexp(t, `(?s)unreachable; leaves when c votes.*is catching up.*second cluster`, string(render("details.html", &d)))
 }
+
+func TestAddressOfMember_KeepsTheClientURLsAfterAnUpdateOfThePeerURL(t *testing.T) {
+	announced := address.Address{IPs: []string{"10.0.0.1"}, MessagingPort: 2380, ClientPort: 12379, EtcdPort: 12379,
+		EtcdURLs: []string{"http://10.0.0.1:12379"}}
+	updated := address.Address{IPs: []string{"name"}, MessagingPort: 2381}
+	m := &core.Member{Name: "a", Address: updated.String()}
+	require.Empty(t, addressOfMember(&Config{}, m, false, announced).EtcdURLs, "another process has announced them")
+
+	m.Former = address.Address{IPs: announced.IPs, MessagingPort: 2380}.String()
+	got := addressOfMember(&Config{}, m, false, announced)
+	require.Equal(t, announced.EtcdURLs, got.EtcdURLs)
+	require.Equal(t, updated.Messaging(), got.Messaging())
+}
