@@ -156,13 +156,11 @@ func addUserWithRoles(ctx context.Context, a *term.App, name string, roles []str
 			a.PrintWarnings([]string{fmt.Sprintf("a certificate for %s was issued earlier, and every copy of it "+
 				"has this user's roles. To revoke it: arakoon user cert %[1]s", name)})
 		}
-		for _, g := range grants {
-			if err := c.Admin().GrantRole(ctx, name, g); err != nil {
-				return fmt.Errorf("added the user %s, but could not grant %v: %w", name, g, err)
-			}
-		}
 		return nil
 	})
+	if err == nil && len(grants) > 0 {
+		err = grantToNewUser(ctx, a, name, grants)
+	}
 	switch {
 	case err != nil, listed.Certificates != command.NoCertificate:
 	case source != nil:
@@ -182,6 +180,18 @@ func addUserWithRoles(ctx context.Context, a *term.App, name string, roles []str
 		return a.PrintJSON(term.Object{"ok": true, "bundle": bundle.Path(source.Config.File, name), "next": next})
 	}
 	return a.PrintSteps([]string{setupcmd.DescribeBundles(source, []string{name})}, next)
+}
+
+// grantToNewUser connects again, because adding the first user may have created the token that this command now needs.
+func grantToNewUser(ctx context.Context, a *term.App, name string, grants []command.Grant) error {
+	return connect.WithClient(ctx, a, func(ctx context.Context, c *client.Client, _ *config.Config) error {
+		for _, g := range grants {
+			if err := c.Admin().GrantRole(ctx, name, g); err != nil {
+				return fmt.Errorf("added the user %s, but could not grant %v: %w", name, g, err)
+			}
+		}
+		return nil
+	})
 }
 
 func userRemoveCommand(a *term.App) *cobra.Command {
