@@ -205,7 +205,8 @@ func (l *Log) loadID(names []string) (*idFile, *recovery, error) {
 		return nil, nil, err
 	case id.cluster != l.opts.ClusterID:
 		//archcheck:allow advice because many callers wrap the errors of opening files
-		return nil, nil, foreignf("%s belongs to cluster %q, but the configuration file has cluster_id = %s. Next: correct cluster_id, or point tlog_dir at this node's own directory",
+		return nil, nil, foreignf("%s belongs to cluster %q, but the configuration file has cluster_id = %s. Next: correct cluster_id, or point tlog_dir at this node's own directory. "+
+			"If the node was first started with a wrong cluster_id, move its files to a safe place",
 			join(l.opts.Dir, idName), id.cluster, l.opts.ClusterID)
 	case id.node != l.opts.Node:
 		//archcheck:allow advice because many callers wrap the errors of opening files

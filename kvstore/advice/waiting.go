@@ -36,6 +36,12 @@ var ChooseStore = remedy.Do("keep all files and start every voter, which may dec
 // ServeAlone returns the sentence that names the override for a new cluster that waits for its voters.
 func ServeAlone(survivor string) remedy.Step { return ServeAloneWith(survivor, serveAlone(survivor)) }
 
+// ServeWithMajority returns the step for a new cluster that waits only for the copies of a minority of its voters.
+func ServeWithMajority(survivor string) remedy.Step {
+	return remedy.Do("wait. To serve at once, although the failure of a voter then stops the cluster until those copies "+
+		"are complete: %s", serveAlone(survivor))
+}
+
 func serveAlone(node string) remedy.Step { return remedy.Command("arakoon node serve-alone %s", node) }
 
 // ServeAloneWith is like ServeAlone, but names another step.

@@ -196,7 +196,7 @@ func (e *EtcdSnapshot) LeftOutLines() []string {
 	if e.IsFromArakoon() {
 		return []string{
 			"Arakoon's native keys, the history and the owners of leases. Only arakoon backup create saves everything.",
-			fmt.Sprintf("If etcd runs on it, the credentials and rights that etcd cannot hold: %s.", describeNames(s.Omitted)),
+			fmt.Sprintf("Credentials and rights that are lost if etcd runs on the snapshot: %s.", describeNames(s.Omitted)),
 			leaseTime,
 		}
 	}

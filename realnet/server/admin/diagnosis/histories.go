@@ -178,6 +178,9 @@ func (c *Cluster) describeWait(survivor *clusterinfo.Membership) string {
 	for _, r := range c.filter(func(r *Report) bool { return slices.Contains(h.AwaitedVoters, r.Name) }) {
 		copies = append(copies, r.Name+" "+c.copyProgress(r))
 	}
+	if h.JoinsNeeded == 0 {
+		return "It was created from existing data, which a majority has. It serves no client while a further copy advances: " + list(copies)
+	}
 	return fmt.Sprintf("It was created from existing data, and serves no client until enough voters have a copy. "+
 		"%s needs %d more, and also waits for every copy that advances: %s", survivor.Source, h.JoinsNeeded, list(copies))
 }
@@ -195,6 +198,9 @@ func (c *Cluster) copyProgress(r *Report) string {
 
 // joinAdvice returns the steps that let the survivor serve.
 func (c *Cluster) joinAdvice(survivor *clusterinfo.Membership) remedy.Step {
+	if survivor.Health.Forming && survivor.Health.JoinsNeeded == 0 {
+		return advice.ServeWithMajority(survivor.Source)
+	}
 	absent := c.names(func(r *Report) bool { return slices.Contains(survivor.Health.AwaitedVoters, r.Name) && !c.belongs(r) })
 	occupied := c.names(func(r *Report) bool {
 		return slices.Contains(absent, r.Name) && r.Response != nil && r.Response.Cluster != ""
@@ -212,7 +218,7 @@ func (c *Cluster) joinAdvice(survivor *clusterinfo.Membership) remedy.Step {
 	if len(occupied) > 0 {
 		next = remedy.Do("%s %s other data. To keep the data of %s instead, %s",
 			list(occupied), pluralize(occupied, "holds", "hold"), survivor.Source, emptyAdvice(occupied))
-	} else if len(absent) == 0 || survivor.Health.JoinsNeeded == 0 {
+	} else if len(absent) == 0 {
 		next = remedy.Do("wait. If a copy does not advance, read the log of its node")
 	}
 	return remedy.Do("%s. %s", next, advice.ServeAlone(survivor.Source))

@@ -201,6 +201,9 @@ func TestAwaitedVoters_TheProgressOfEachCopyIsShown(t *testing.T) {
 	forming := health(0, func(h *clusterinfo.Health) { h.Forming = true })
 	c := after(3, joined(0, "aa"), awaits(0, 1, "b", "c"), forming, joined(1, "aa"), hasNoCopy(1, 40), down(2))
 	requireCritical(t, c.Verdict(), "a needs 1 more.*: b has copied 40% and c is absent. Next: start c .* serve-alone a$")
+
+	c = after(3, joined(0, "aa"), awaits(0, 0, "c"), forming, joined(1, "aa"), joined(2, "aa"), hasNoCopy(2, 23))
+	requireCritical(t, c.Verdict(), "which a majority has.*: c has copied 23%. Next: wait. To serve at once.* serve-alone a$")
 }
 
 func TestNoMaster_AdvisesARecoveryOnlyOnANodeWithData(t *testing.T) {
