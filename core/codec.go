@@ -43,7 +43,7 @@ var ErrEnvelope = errors.New("core: malformed envelope")
 // functions have them before the body, as a u16 length followed by the hashes.
 // Package core/frame adds framing and checksums, and can put many envelopes in one frame.
 func AppendEnvelope(dst []byte, e *Envelope) []byte {
-	first := envelopeVersion + max(e.Version, OldestVersion)
+	first := envelopeVersion + max(e.Version, OldestPeerVersion)
 	if e.Holds && e.Version >= holdSince {
 		first |= envelopeHolds
 	}
@@ -60,37 +60,27 @@ func AppendEnvelope(dst []byte, e *Envelope) []byte {
 		dst = le.AppendText(dst, string(e.Functions))
 	}
 	dst = appendMessage(dst, e.Msg)
-	if e.Version >= trailerSince {
-		dst = appendTrailer(dst, e)
-	}
+	dst = appendTrailer(dst, e)
 	if e.Version >= placesSince {
 		dst = appendPlaceTrailer(dst, e)
 	}
 	return dst
 }
 
-// trailerSince is the protocol version that introduced the fields which follow the body of a message.
-const trailerSince = 7
-
+// appendTrailer appends the fields that follow the body of a message.
 func appendTrailer(dst []byte, e *Envelope) []byte {
 	switch m := e.Msg.(type) {
 	case *ReadIndex:
 		dst = appendBallot(dst, m.Promised)
 	case *Query:
-		if e.Version >= QueryPromiseSince {
-			dst = appendBallot(dst, m.Promised)
-		}
+		dst = appendBallot(dst, m.Promised)
 	case *Renew, *ReportReply:
 		dst = appendUint64(dst, uint64(e.Applied))
 	case *HeartbeatReply:
 		dst = appendUint64(dst, uint64(e.Lag))
-		if e.Version >= UnverifiedCopySince {
-			dst = le.AppendBool(dst, m.UnverifiedCopy)
-		}
+		dst = le.AppendBool(dst, m.UnverifiedCopy)
 	case *SnapshotChunk:
-		if e.Version >= UnverifiedCopySince {
-			dst = le.AppendBool(dst, m.Unverified)
-		}
+		dst = le.AppendBool(dst, m.Unverified)
 	case *Forward:
 		for k := range m.Updates {
 			demand := m.Demand(k)
@@ -107,16 +97,14 @@ func (d *decoder) trailer(e *Envelope) {
 	case *ReadIndex:
 		m.Promised = d.ballot()
 	case *Query:
-		if e.Version >= QueryPromiseSince {
-			m.Promised = d.ballot()
-		}
+		m.Promised = d.ballot()
 	case *Renew, *ReportReply:
 		e.Applied = d.instance()
 	case *HeartbeatReply:
 		e.Lag = time.Duration(d.U64())
-		m.UnverifiedCopy = e.Version >= UnverifiedCopySince && d.Bool()
+		m.UnverifiedCopy = d.Bool()
 	case *SnapshotChunk:
-		m.Unverified = e.Version >= UnverifiedCopySince && d.Bool()
+		m.Unverified = d.Bool()
 	case *Forward:
 		for k := range m.Demands {
 			m.Demands[k].VariableSteps = d.U32()
@@ -192,16 +180,13 @@ func DecodeEnvelope(b []byte) (Envelope, error) {
 	d := newDecoder(b)
 	first := d.U8()
 	version := first&^envelopeHolds - envelopeVersion
-	if version < OldestVersion || version > Version {
+	if version < OldestPeerVersion || version > Version {
 		return Envelope{}, fmt.Errorf("%w: protocol version %d, but this binary supports only %d to %d",
-			ErrEnvelope, version, OldestVersion, Version)
+			ErrEnvelope, version, OldestPeerVersion, Version)
 	}
 	kind := MessageKind(d.U8())
-	e := Envelope{From: Seat(d.U8()), To: Seat(d.U8()), Holds: first&envelopeHolds != 0,
+	e := Envelope{From: Seat(d.U8()), To: Seat(d.U8()), Version: version, Holds: first&envelopeHolds != 0,
 		Cluster: d.incarnation(), FromInc: d.incarnation(), ToInc: d.incarnation()}
-	if version > OldestVersion {
-		e.Version = version
-	}
 	e.Epoch = d.instance()
 	e.Branch = d.branch()
 	if kind.carriesClock() {
@@ -211,9 +196,7 @@ func DecodeEnvelope(b []byte) (Envelope, error) {
 		e.Functions = FunctionSet(d.Text())
 	}
 	e.Msg = decodeMessage(&d, kind)
-	if version >= trailerSince {
-		d.trailer(&e)
-	}
+	d.trailer(&e)
 	if version >= placesSince {
 		d.placeTrailer(&e)
 	}

@@ -52,7 +52,7 @@ func samples() []Message {
 // enveloped wraps msg in an envelope in which all fields that its kind can carry are set.
 func enveloped(msg Message) Envelope {
 	env := Envelope{From: 1, To: 2, Cluster: Incarnation{1}, FromInc: Incarnation{2}, ToInc: Incarnation{3}, Msg: msg,
-		Branch: Branch{Commit: 9, Sum: 8, Lineage: Lineage("").with(2, 3).with(4, 5).newest(1)}}
+		Version: OldestPeerVersion, Branch: Branch{Commit: 9, Sum: 8, Lineage: Lineage("").with(2, 3).with(4, 5).newest(1)}}
 	if msg.Kind().carriesClock() {
 		env.Clock = 7
 	}
@@ -107,43 +107,30 @@ func TestEnvelope_EveryKindRoundTrips(t *testing.T) {
 	require.EqualValues(t, 34, KindObsolete, "the unused kinds keep their numbers")
 }
 
-func TestEnvelope_TheTrailerIsOmittedInVersion6(t *testing.T) {
-	forward := func(d Demand) Message { return &Forward{Updates: [][]byte{{1}}, Demands: []Demand{d}} }
-	for _, test := range []struct{ full, old Envelope }{
-		{Envelope{Msg: &Renew{}, Applied: 5}, Envelope{Msg: &Renew{}}},
-		{Envelope{Msg: &ReportReply{}, Applied: 5}, Envelope{Msg: &ReportReply{}}},
-		{Envelope{Msg: &HeartbeatReply{}, Lag: 5}, Envelope{Msg: &HeartbeatReply{}}},
-		{Envelope{Msg: forward(Demand{Work: 1, VariableSteps: 2, Remaining: 3, Waited: 4})}, Envelope{Msg: forward(Demand{Work: 1})}},
+func TestEnvelope_TheTrailerRoundTripsInEveryVersion(t *testing.T) {
+	demand := Demand{Work: 1, VariableSteps: 2, Remaining: 3, Waited: 4}
+	for _, env := range []Envelope{
+		{Msg: &Renew{}, Applied: 5},
+		{Msg: &ReportReply{}, Applied: 5},
+		{Msg: &HeartbeatReply{UnverifiedCopy: true}, Lag: 5},
+		{Msg: &SnapshotChunk{Unverified: true}},
+		{Msg: &Query{Promised: b1}},
+		{Msg: &Forward{Updates: [][]byte{{1}}, Demands: []Demand{demand}}},
 	} {
-		require.Equal(t, AppendEnvelope(nil, &test.old), AppendEnvelope(nil, &test.full))
-		test.full.Version = trailerSince
-		got, err := DecodeEnvelope(AppendEnvelope(nil, &test.full))
-		require.NoError(t, err)
-		require.Equal(t, test.full, got)
-	}
-}
-
-func TestEnvelope_ThePromiseOfAQueryIsOmittedInVersion7(t *testing.T) {
-	env := Envelope{Version: 7, Msg: &Query{Promised: b1}}
-	require.Equal(t, AppendEnvelope(nil, &Envelope{Version: 7, Msg: &QueryReply{}})[2:], AppendEnvelope(nil, &env)[2:],
-		"in version 7, a query has the same fields as its response")
-	env.Version = 8
-	got, err := DecodeEnvelope(AppendEnvelope(nil, &env))
-	require.NoError(t, err)
-	require.Equal(t, env, got)
-}
-
-func TestEnvelope_TheMarksOfAnUnverifiedCopyAreOmittedInVersion7(t *testing.T) {
-	for marked, plain := range map[Message]Message{
-		&HeartbeatReply{UnverifiedCopy: true}: &HeartbeatReply{},
-		&SnapshotChunk{Unverified: true}:      &SnapshotChunk{},
-	} {
-		for version, want := range map[byte]Message{7: plain, 8: marked} {
-			got, err := DecodeEnvelope(AppendEnvelope(nil, &Envelope{Version: version, Msg: marked}))
+		for env.Version = OldestPeerVersion; env.Version <= Version; env.Version++ {
+			got, err := DecodeEnvelope(AppendEnvelope(nil, &env))
 			require.NoError(t, err)
-			require.Equal(t, want, got.Msg)
+			require.Equal(t, env, got)
 		}
 	}
+}
+
+// A Probe has the same fields in versions 7 and 8, so only the check of the version can reject it.
+func TestEnvelope_AVersionBeforeThePreviousReleaseIsRejected(t *testing.T) {
+	encoded := AppendEnvelope(nil, &Envelope{Version: OldestPeerVersion, Msg: &Probe{}})
+	encoded[0]--
+	_, err := DecodeEnvelope(encoded)
+	require.ErrorIs(t, err, ErrEnvelope)
 }
 
 func TestEnvelope_ForwardingMessagesAreBounded(t *testing.T) {

@@ -19,9 +19,6 @@ package core
 // Package replica numbers the requests and decides when to send one (see its readindex.go). See also
 // Ongaro, "Consensus: Bridging Theory and Practice", section 6.4.
 
-// confirmSince is the protocol version that introduced Confirm and Confirmed.
-const confirmSince = 7
-
 type (
 	// Confirm asks a voter to confirm that it has promised no ballot above B. Origin is the
 	// Config.ProcessID of the master, and Number increases with each request of that process.
@@ -47,11 +44,8 @@ type AskVoters struct{ Number uint64 }
 func (AskVoters) isInput() {}
 
 // LeaseReads reports whether this node, as master, serves linearizable reads on the strength of its lease
-// alone. That is the case if Config.LeaseReads is set, and until every node can confirm reads.
-func (n *Node) LeaseReads() bool {
-	version, _ := n.Version()
-	return n.cfg.LeaseReads || version < confirmSince
-}
+// alone (see Config.LeaseReads).
+func (n *Node) LeaseReads() bool { return n.cfg.LeaseReads }
 
 // Confirmed reports whether this node may serve the reads that arrived before it sent the Confirm with the
 // given number, provided that it holds the lease (see [Node.LeaseEnd]). The parameter also holds the

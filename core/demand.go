@@ -14,9 +14,6 @@ type Demand struct {
 	Cost uint32
 	// Work estimates the UpdateWork, from the state of the node that received the update.
 	Work uint32
-
-	// The remaining fields are not forwarded before protocol version 7.
-
 	// VariableSteps is the number of steps whose work grows with the stored data, such as the scan of a
 	// range. Other updates can make them more costly than Work suggests.
 	VariableSteps uint32

@@ -54,7 +54,7 @@ type (
 
 	// ReadIndex requests the master's commit index for linearizable reads. Number increases with
 	// each request of the origin. Promised is the origin's Node.CountedPromise when it sent the request,
-	// and confirms the reads that it held at that time. It is omitted before protocol version 7.
+	// and confirms the reads that it held at that time.
 	ReadIndex struct {
 		Origin, Number uint64
 		Promised       Ballot
@@ -68,7 +68,7 @@ type (
 	}
 
 	// Query carries queries for the master's LeaderTasks. Its field Promised has the same meaning as
-	// ReadIndex.Promised, but confirms only the queries in this message. It is zero before QueryPromiseSince.
+	// ReadIndex.Promised, but confirms only the queries in this message.
 	Query struct {
 		Origin   uint64
 		Items    []QueryItem
@@ -80,9 +80,6 @@ type (
 		Items  []QueryItem
 	}
 )
-
-// QueryPromiseSince is the protocol version that introduced Query.Promised.
-const QueryPromiseSince = 8
 
 // QueryItem is a query or its result, with the number that the origin gave to the query.
 type QueryItem struct {

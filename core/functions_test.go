@@ -79,7 +79,7 @@ func TestFunctions_AreBoundedInEnvelopesAndBinaries(t *testing.T) {
 		names = append(names, fmt.Sprint(k))
 	}
 	most, tooMany := FunctionSetOf(names[1:]), FunctionSetOf(names)
-	env := Envelope{Functions: most, Msg: &HeartbeatReply{}}
+	env := Envelope{Version: Version, Functions: most, Msg: &HeartbeatReply{}}
 	got, err := DecodeEnvelope(AppendEnvelope(nil, &env))
 	require.NoError(t, err)
 	require.Equal(t, env, got)

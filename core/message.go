@@ -75,7 +75,7 @@ type Envelope struct {
 	// only between nodes in the same epoch.
 	Epoch Instance
 	// Version is the protocol version in which the envelope is encoded. Both nodes must support it.
-	// Zero means OldestVersion.
+	// Zero is encoded as OldestPeerVersion.
 	Version byte
 	// Holds is set if the sender holds the cluster below the newest version that it supports (see Config.HeldVersion).
 	// It is not encoded before protocol version 9.
@@ -93,7 +93,7 @@ type Envelope struct {
 	Clock WallTime
 	// Applied is the sender's applied instance in a Renew or ReportReply. Lag is the time by which the
 	// sender of a HeartbeatReply trails the master's applied instance. Only package replica sets and reads
-	// them (see its lag.go). They are 0 before protocol version 7.
+	// them (see its lag.go).
 	Applied Instance
 	Lag     time.Duration
 	// HeldID is the listed ID of the member to which the sender's disk belongs or has belonged, according to the
@@ -253,7 +253,7 @@ type (
 		WantsToLead bool
 		Lags        bool
 		Digests     []Digest
-		// UnverifiedCopy is the sender's Node.UnverifiedCopy. It is false before UnverifiedCopySince.
+		// UnverifiedCopy is the sender's Node.UnverifiedCopy.
 		UnverifiedCopy bool
 		Dispute        SeatSet // see Heartbeat.Dispute
 	}

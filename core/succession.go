@@ -34,7 +34,7 @@ type Obsolete struct {
 	// Successor is the recovered cluster, or zero if the sender has not learned of it since it started.
 	Successor Incarnation
 	// HasExtraUpdates is set if the sender may hold updates that Successor lacks. Without a Successor, it
-	// means that the sender has stopped because of a conflict. Release 0.3.0 obeys such a notice too.
+	// means that the sender has stopped because of a conflict.
 	HasExtraUpdates bool
 }
 

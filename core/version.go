@@ -23,7 +23,7 @@ import (
 //
 // To introduce a version, add it to this list, and extend the functions that return the lowest
 // version for a value, a record, a message or an update: Value.MinVersion, Record.MinVersion,
-// Envelope.EncodableIn and command.NeedsVersion. The uses of confirmSince are an example.
+// Envelope.EncodableIn and command.NeedsVersion. The uses of placesSince are an example.
 //
 //	6  Release 0.2.0. Lower versions were never published.
 //	7  Release 0.3.0. A quorum confirms reads (see confirm.go).
@@ -50,8 +50,11 @@ import (
 //	   Heartbeats, their responses and the incident file record a dispute about digests (see dispute.go).
 //	   Every message shows whether its sender holds the cluster version (see Envelope.Holds).
 const (
-	// OldestVersion is the lowest protocol version that this binary supports.
+	// OldestVersion is the lowest cluster version that this binary can run, and whose files it reads.
 	OldestVersion byte = 6
+	// OldestPeerVersion is the lowest protocol version of a connection, which is that of the previous release.
+	// The cluster version can be lower, for example until the master of a restored cluster has raised it.
+	OldestPeerVersion byte = 8
 	// Version is the highest protocol version that this binary supports.
 	Version byte = 9
 )
@@ -250,10 +253,6 @@ func (r *Record) MinVersion() (version byte, since Instance) {
 // cannot, the host must not send it to a node of that version, which would treat it as corrupt.
 func (e *Envelope) EncodableIn(version byte) bool {
 	switch m := e.Msg.(type) {
-	case *Confirm, *Confirmed:
-		return version >= confirmSince
-	case *MemberCall, *MemberReply:
-		return version >= reservationsSince
 	case *Identity:
 		return m.Genesis == nil || m.Genesis.Version <= version
 	case *Accept:

@@ -219,7 +219,7 @@ func TestReader_ReportsTheAddresseeAndSkipsTheFrame(t *testing.T) {
 }
 
 func TestEnvelopes_GetTheSeatsOfTheConnection(t *testing.T) {
-	for _, version := range []byte{core.OldestVersion, core.Version} {
+	for _, version := range []byte{core.OldestPeerVersion, core.Version} {
 		e := core.Envelope{From: 5, To: 6, Version: version, Msg: &core.Probe{}}
 		envs, err := Envelopes(nil, AppendEnvelope(nil, &e), 1, 2)
 		require.NoError(t, err)

@@ -25,9 +25,6 @@ const (
 	statusReturned // the origin sends the update again under a new sequence number (see returnWaiting)
 )
 
-// returnedSince is the protocol version that introduced statusReturned.
-const returnedSince = 7
-
 var errReturned = errors.New("the update was returned to its origin")
 
 func statusOf(err error) forwardStatus {
@@ -168,9 +165,6 @@ func (t *sessions) onForward(now core.Time, from origin, m *core.Forward) {
 // waits here would stop all other clients of that node. The origin also gives up on an update after the
 // request timeout, with an unknown outcome, even if the deadline is later.
 func (t *sessions) returnWaiting(now core.Time, s *session) {
-	if version, _ := t.r.node.Version(); version < returnedSince {
-		return
-	}
 	t.r.proposer.queue.scheduler.RemoveFunc(func(req Request) bool {
 		if req.session != s {
 			return false

@@ -73,10 +73,7 @@ func (q *queries) tick(now core.Time) {
 		q.master = master
 		q.retryAt = now.Add(q.r.retryInterval())
 	}
-	m := &core.Query{Origin: q.r.cfg.Core.ProcessID}
-	if version, _ := q.r.node.Version(); version >= core.QueryPromiseSince {
-		m.Promised = q.r.node.CountedPromise()
-	}
+	m := &core.Query{Origin: q.r.cfg.Core.ProcessID, Promised: q.r.node.CountedPromise()}
 	for ; q.sent < q.sendable(); q.sent++ {
 		m.Items = append(m.Items, q.pending[q.sent].QueryItem)
 	}

@@ -101,20 +101,17 @@ func TestConfirm_ARequestCountsOnlyWithTheMastersBallot(t *testing.T) {
 	}
 }
 
-func TestConfirm_AFollowerOfThreeConfirmsItsOwnQueriesFromVersion8(t *testing.T) {
-	for version, rounds := range map[byte]int{7: 2, 8: 1} {
-		b := newBench(t, 3, func(b *bench) { b.configure = func(_ int, c *Config) { c.Core.MaxVersion = version } })
-		m := b.elect()
-		b.pass(time.Second)
-		b.nodes[(m+1)%3].QueryLeader(nil, "query")
-		b.iterate()
-		sentAt := b.now
-		query := b.inMail(core.KindQuery)[0].Msg.(*core.Query)
-		require.Equal(t, version < 8, query.Promised.IsZero())
-		require.NoError(t, b.await("query").Err)
-		// A message takes 1 ms.
-		require.Equal(t, time.Duration(2*rounds)*time.Millisecond, b.now.Sub(sentAt), "version %d", version)
-	}
+func TestConfirm_AFollowerOfThreeConfirmsItsOwnQueries(t *testing.T) {
+	b := newBench(t, 3)
+	m := b.elect()
+	b.pass(time.Second)
+	b.nodes[(m+1)%3].QueryLeader(nil, "query")
+	b.iterate()
+	sentAt := b.now
+	query := b.inMail(core.KindQuery)[0].Msg.(*core.Query)
+	require.False(t, query.Promised.IsZero())
+	require.NoError(t, b.await("query").Err)
+	require.Equal(t, 2*time.Millisecond, b.now.Sub(sentAt), "one round trip of messages that take 1 ms")
 }
 
 // The promise of a follower neither confirms the queries of other nodes nor waits behind them.

@@ -27,8 +27,8 @@ groups:
           summary: 'No node of {{ or $labels.cluster "Arakoon" }} reports a master'
           description: 'Without a master, updates and consistent reads fail. Next: run arakoon status to see which nodes are missing or damaged. See "Loss of a majority" in docs/operations/recovery.md.'
 
-      # The master computes the first metric like arakoon status. It is absent without a master, if the master cannot
-      # query a connected voter, and in release 0.3.0. The other lines then count the votes that each voter can reach.
+      # The master computes the first metric like arakoon status. It is absent without a master, and if the master cannot
+      # query a connected voter. The other lines then count the votes that each voter can reach.
       - alert: ArakoonNoVoteToSpare
         expr: |
           max by (cluster) (arakoon_critical_voters) > 0

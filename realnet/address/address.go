@@ -24,8 +24,8 @@ import (
 
 // Maximum lengths of a formatted address.
 const (
-	MaxBytes          = 255  // in the log, and in a handshake of protocol version 6
-	MaxAnnouncedBytes = 3072 // in a handshake of a later version
+	MaxBytes          = 255  // in the log
+	MaxAnnouncedBytes = 3072 // in a handshake
 )
 
 // Address holds the hosts and ports at which others reach a node. The fields correspond to the options

@@ -90,8 +90,7 @@ type Health struct {
 	Steps remedy.Steps `json:"steps,omitempty"`
 	// Differences lists the settings of the node's configuration file that the cluster does not use.
 	Differences []string `json:"differences,omitempty"`
-	// FailedChecks names the readiness checks that fail. It is empty if the node is ready, and nil if the
-	// node runs release 0.2.0.
+	// FailedChecks names the readiness checks that fail. It is empty, but not nil, if the node is ready.
 	FailedChecks []string `json:"failed_checks"`
 	// Awaited lists the datacentres without which the master cannot commit an update, even if none is waiting.
 	Awaited []string `json:"awaited,omitempty"`

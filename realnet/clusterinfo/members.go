@@ -84,7 +84,7 @@ type NodeFile struct {
 	Datacentre    string `json:"datacentre"`
 	Witness       bool   `json:"witness"`
 	MessagingPort int    `json:"messaging_port"`
-	// Voters holds the names of the voters in the file. It is nil if the node runs release 0.3.0.
+	// Voters holds the names of the voters in the file. It is nil if the file lists none.
 	Voters []string `json:"voters,omitempty"`
 	// Master is the only node that may become master, or empty if any voter may.
 	Master string `json:"master,omitempty"`

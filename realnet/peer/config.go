@@ -96,18 +96,12 @@ func (n *Node) LogAddress() string {
 	return validText(a, address.Parse)
 }
 
-// fullAnnouncementSince is the first protocol version in which a node announces more than its messaging address.
-const fullAnnouncementSince = 7
-
-// announcement returns the address that the node sends to its peers in a handshake of the given version.
+// announcement returns the address that the node sends to its peers in a handshake.
 // If no messaging port is configured, it uses the port on which the node actually listens.
-func (n *Node) announcement(listens net.Addr, version byte) string {
+func (n *Node) announcement(listens net.Addr) string {
 	a := n.Address()
 	if tcp, ok := listens.(*net.TCPAddr); ok && n.MessagingPort == 0 {
 		a.MessagingPort = tcp.Port
-	}
-	if version < fullAnnouncementSince {
-		return validText(address.Address{IPs: a.IPs, MessagingPort: a.MessagingPort}, address.Parse)
 	}
 	return validText(a, address.ParseAnnounced)
 }

@@ -27,10 +27,9 @@ func TestNode_AdminPortFollowsTheNodesOwnName(t *testing.T) {
 	}
 }
 
-// Release 0.2.0 refuses a long announcement, and another recorded address would relocate an upgraded node.
-func TestNode_KeepsEtcdURLsFromOldPeersAndTheLog(t *testing.T) {
+// Another recorded address would relocate an upgraded node.
+func TestNode_KeepsEtcdURLsOutOfTheLog(t *testing.T) {
 	n := Node{IPs: []string{"a"}, ClientPort: 1, MessagingPort: 2, EtcdPort: 3, EtcdURLs: []string{"http://b:4"}}
 	require.Equal(t, "a client=1 messaging=2", n.LogAddress())
-	require.Equal(t, "a messaging=2", n.announcement(nil, 6))
-	require.Equal(t, "a client=1 messaging=2 etcd_urls=http://b:4 etcd=3", n.announcement(nil, 7))
+	require.Equal(t, "a client=1 messaging=2 etcd_urls=http://b:4 etcd=3", n.announcement(nil))
 }

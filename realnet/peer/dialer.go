@@ -288,6 +288,8 @@ func (p *Peer) sendHello(conn net.Conn, h handshake.Hello) (version byte, err er
 		return 0, fmt.Errorf("refused by the peer: %s", reason)
 	case version < h.Oldest || version > h.Newest:
 		return 0, fmt.Errorf("%w: the peer chose unsupported protocol version %d", handshake.ErrMalformed, version)
+	case version < core.OldestPeerVersion:
+		return 0, errors.New(unsupportedRelease(version))
 	}
 	return version, nil
 }
@@ -295,7 +297,7 @@ func (p *Peer) sendHello(conn net.Conn, h handshake.Hello) (version byte, err er
 // introduce exchanges introductions with the remote process and records its response in l. If the peer
 // refuses the connection, the error is a *Refusal.
 func (p *Peer) introduce(l *link, h handshake.Hello) error {
-	own := handshake.Introduction{Identity: p.t.identity(l.version)}
+	own := handshake.Introduction{Identity: p.t.identity()}
 	known := p.t.table.Load()
 	own.Sign(h, known.Cluster, p.incarnation())
 	own.Listing = p.listing(known, l.version)

@@ -33,7 +33,7 @@ func connectAs(t *testing.T, e *endpoint) net.Conn {
 	version, reason, err := handshake.DecodeWelcome(msg)
 	require.NoError(t, err)
 	require.NotZero(t, version, reason)
-	_, err = conn.Write(handshake.AppendIntroduction(nil, handshake.Introduction{Identity: e.identity(core.Version)}))
+	_, err = conn.Write(handshake.AppendIntroduction(nil, handshake.Introduction{Identity: e.identity()}))
 	require.NoError(t, err)
 	_, err = handshake.ReadIntroduction(conn)
 	require.NoError(t, err)

@@ -213,7 +213,7 @@ func (t *Transport) handleIntroduction(in *incoming, h handshake.Hello) (why *re
 	if in.peer == nil && (in.caller.Proven || arrives) && !t.table.Load().Seats[t.self].FileOnly {
 		in.peer = t.requestSeat(in, h.From)
 	}
-	own := handshake.Introduction{Identity: t.identity(in.version), Program: t.program(in.version)}
+	own := handshake.Introduction{Identity: t.identity(), Program: t.program()}
 	if in.peer == nil {
 		own.Refusal = handshake.UnknownName
 		why = t.rejectUnknown(h)

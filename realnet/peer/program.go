@@ -3,16 +3,12 @@ package peer
 import (
 	"crypto/sha256"
 
-	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/realnet/peer/handshake"
 )
 
-// programSince is the first protocol version with handshake.Introduction.Program.
-const programSince = 8
-
-// program returns the hash that this node announces to a dialler with the given protocol version.
-func (t *Transport) program(version byte) handshake.TokenHash {
-	if t.cfg.ProgramToken == "" || version < programSince {
+// program returns the hash that this node announces to a dialler.
+func (t *Transport) program() handshake.TokenHash {
+	if t.cfg.ProgramToken == "" {
 		return handshake.TokenHash{}
 	}
 	return sha256.Sum256([]byte(t.cfg.ProgramToken))
@@ -26,7 +22,7 @@ func (t *Transport) program(version byte) handshake.TokenHash {
 // power than its node has, and is worthless once the node has restarted or was removed.
 func (t *Transport) NodeOfProgram(token string) string {
 	hash := handshake.TokenHash(sha256.Sum256([]byte(token)))
-	if hash == t.program(core.Version) {
+	if hash == t.program() {
 		return t.cfg.Name
 	}
 	for _, p := range t.Peers() {

@@ -89,10 +89,10 @@ func NewTransport(cfg *Config, incarnation core.Incarnation, listeners []net.Lis
 	return t
 }
 
-// identity returns the description of this process for a handshake of the given protocol version.
-func (t *Transport) identity(version byte) handshake.Identity {
+// identity returns the description of this process for a handshake.
+func (t *Transport) identity() handshake.Identity {
 	return handshake.Identity{Disk: handshake.FingerprintOf(t.incarnation),
-		Address: t.cfg.Nodes[t.self].announcement(t.listeners[0].Addr(), version)}
+		Address: t.cfg.Nodes[t.self].announcement(t.listeners[0].Addr())}
 }
 
 // Start starts accepting connections in the background.

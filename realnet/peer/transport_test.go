@@ -49,7 +49,6 @@ func (e *endpoint) deliver(_ string, envs []core.Envelope, _ int) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, env := range envs {
-		env.Version = max(env.Version, core.OldestVersion)           // the oldest version is decoded as 0
 		if p, ok := env.Msg.(*core.Probe); !ok || p.ProcessID != 0 { // otherwise it only opens a connection
 			e.got = append(e.got, env)
 		}
@@ -117,7 +116,7 @@ func chosen(from, to core.Seat, i core.Instance) core.Envelope {
 
 // announcing returns env as a peer receives it from e.
 func (e *endpoint) announcing(env core.Envelope) core.Envelope {
-	env.Address = e.identity(core.Version).Address
+	env.Address = e.identity().Address
 	return env
 }
 

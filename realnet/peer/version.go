@@ -24,7 +24,8 @@ func (c *clusterVersion) advance(version byte, since core.Instance) {
 	}
 }
 
-// oldest returns the lowest protocol version that a connection may use.
+// oldest returns the cluster's protocol version, below which no connection is possible. A hello announces
+// it even if it is below core.OldestPeerVersion, because hasCluster depends on that.
 func (c *clusterVersion) oldest() byte {
 	if now := c.current.Load(); now != nil {
 		return max(now.Cluster, core.OldestVersion)
@@ -44,15 +45,25 @@ func (c *clusterVersion) allows(version byte) error {
 // agree negotiates the protocol version of a connection. If there is no acceptable version, it
 // returns 0 and the reason.
 func (c *clusterVersion) agree(h handshake.Hello) (version byte, reason string) {
+	if h.Newest < core.OldestPeerVersion {
+		return 0, outdatedPrefix + unsupportedRelease(h.Newest)
+	}
 	if err := c.allows(h.Newest); err != nil {
 		return 0, outdatedPrefix + err.Error()
 	}
 	version = handshake.Agree(h, c.oldest(), core.Version)
 	if version == 0 {
 		return 0, fmt.Sprintf("this node supports protocol versions %d to %d, but the other node supports %d to %d: upgrade one version at a time",
-			c.oldest(), core.Version, h.Oldest, h.Newest)
+			max(c.oldest(), core.OldestPeerVersion), core.Version, h.Oldest, h.Newest)
 	}
 	return version, ""
+}
+
+// unsupportedRelease explains why there can be no connection with a node whose newest protocol version is below
+// core.OldestPeerVersion. The text can appear in the logs of both nodes.
+func unsupportedRelease(newest byte) string {
+	return fmt.Sprintf("a node that supports at most protocol version %d cannot run beside a release after 0.4.0: "+
+		"upgrade that node to release 0.4.0 first", newest)
 }
 
 // SetVersion records the cluster's protocol version and the instance at which it took effect.

@@ -86,19 +86,21 @@ func TestRaisedLimitsAdmitLargeRequestsAndAnyPrefixCanBeDeleted(t *testing.T) {
 	require.NoError(t, err)
 }
 
+// The cluster stays at the protocol version of release 0.2.0 while one of its voters is down. The other two run the
+// working tree and the previous release.
 func TestRaisedLimitsRefuseLongTransactionsUntilTheUpgradeIsComplete(t *testing.T) {
-	previous := harness.BinaryAt(t, harness.SecondRelease)
-	u := upgrade{arakoonCluster: startArakoon(t, localcluster.Options{Binary: previous, Lease: limitsPeriod})}
+	oldest := harness.BinaryAt(t, harness.SecondRelease)
+	u := upgrade{arakoonCluster: startArakoon(t, localcluster.Options{Binary: oldest, Lease: limitsPeriod})}
 	for _, setting := range raisedLimits {
 		require.NoError(t, harness.SetGlobal(u.nodes, setting))
 	}
-	restart := func(i int) {
+	for i := range clusterSize {
 		require.NoError(t, u.nodes.Stop(u.name(i)))
 		u.nodes.Use(u.name(i), harness.Binary(t))
-		require.NoError(t, u.Start(t.Context(), i))
-		u.waitHealthy(t)
 	}
-	restart(0)
+	u.nodes.Use(u.name(1), harness.BinaryAt(t, harness.PreviousRelease))
+	require.NoError(t, u.nodes.Start(u.name(1)))
+	require.NoError(t, u.Start(t.Context(), 0))
 	client := largeClient(t, u.Endpoints()[0])
 	for _, master := range []int{1, 0} {
 		u.moveMaster(t, master)
@@ -106,9 +108,14 @@ func TestRaisedLimitsRefuseLongTransactionsUntilTheUpgradeIsComplete(t *testing.
 		require.NoError(t, putInOneTxn(t, client, "k", 128))
 		_, err := client.Put(t.Context(), "large", strings.Repeat("v", 4_000_000))
 		require.NoError(t, err)
+		_, err = client.Get(t.Context(), "large", clientv3.WithCountOnly())
+		require.NoError(t, err, "a linearizable read")
 	}
-	restart(1)
-	restart(2)
+	require.NoError(t, u.Start(t.Context(), 2))
+	u.waitHealthy(t)
+	require.NoError(t, u.nodes.Stop(u.name(1)))
+	u.nodes.Use(u.name(1), harness.Binary(t))
+	require.NoError(t, u.Start(t.Context(), 1))
 	u.waitCurrentVersion(t)
 	require.NoError(t, putInOneTxn(t, client, "k", 1000))
 	_, err := u.nodes.WaitEqual(t.Context())

@@ -180,7 +180,7 @@ func readRuleLines(all []nodeStatus) []string {
 	case all[k].page.ConfirmsReads:
 		return append([]string{"reads: confirmed by a quorum"}, leaseReaderLines(all)...)
 	default:
-		return []string{"reads: under the master's lease (lease_reads is set, or the upgrade from 0.2.0 is incomplete)"}
+		return []string{"reads: under the master's lease (lease_reads is set)"}
 	}
 }
 

@@ -83,7 +83,7 @@ func TestReadiness_IsNeverAssumedWithoutTheAdminPort(t *testing.T) {
 	}
 	require.NoError(t, evaluate([]string{}))
 	require.ErrorIs(t, evaluate([]string{"lag"}), errNotReady)
-	require.ErrorIs(t, evaluate(nil), errNotReady, "release 0.2.0")
+	require.ErrorIs(t, evaluate(nil), errNotReady, "a report without the results of the checks")
 }
 
 func TestReadRuleLines_NameAFollowerThatWouldUseLeaseReads(t *testing.T) {

@@ -55,7 +55,7 @@ type Introduction struct {
 	// Recovered is set by a listener whose cluster has ancestors. The dialler must then send an
 	// Origin, even if it was refused.
 	Recovered bool
-	// Program is set by a listener that runs inside a program, from protocol version 8.
+	// Program is set by a listener that runs inside a program.
 	Program TokenHash
 	// Listing is set by a dialler whose cluster has the listener as a member, from protocol version 9.
 	Listing Listing

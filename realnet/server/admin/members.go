@@ -142,7 +142,7 @@ func addressOfMember(cfg *Config, m *core.Member, relocated bool, announced addr
 		announced.IPs = known.IPs
 		announced.MessagingPort = known.MessagingPort
 	}
-	// Protocol version 6 announces no client port. An announcement from another address than the recorded one
+	// The client port is 0 if there is no announcement. An announcement from another address than the recorded one
 	// is outdated, or comes from a process that the master has not accepted as the member.
 	if announced.ClientPort == 0 || recorded && !slices.Equal(announced.Messaging(), known.Messaging()) {
 		return known

@@ -44,7 +44,7 @@ type StatusPage struct {
 	LeasePeriodMS int64 `json:"lease_period_ms"`
 	DiskTimeoutMS int64 `json:"disk_timeout_ms"`
 	// ConfirmsReads is true if this node, as master, has a quorum confirm linearizable reads. It is false with
-	// the option lease_reads, and until the cluster uses protocol version 7.
+	// the option lease_reads.
 	ConfirmsReads bool `json:"confirms_reads"`
 	// Vote is the string "votes" if this node can vote, and otherwise the reason why it cannot.
 	Vote        string `json:"vote"`

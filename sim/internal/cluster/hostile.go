@@ -90,7 +90,7 @@ func (f *forger) envelope() core.Envelope {
 		env.Msg = msg.Interface().(core.Message)
 		env.From = f.from.Seat
 		env.To = f.to.Seat
-		env.Version = choice.Pick(f.random, core.OldestVersion, f.to.MaxVersion)
+		env.Version = choice.Pick(f.random, core.OldestPeerVersion, f.to.MaxVersion)
 		if f.random.Below(4) != 0 {
 			env.Cluster = f.status.Cluster
 			env.FromInc = f.from.Ledger.Incarnation

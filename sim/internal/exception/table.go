@@ -13,7 +13,7 @@ var (
 		Name:   "lease-reads",
 		Checks: []string{"linearizable", "fresh-reads"},
 		Rule:   "Reads and backups are not stale.",
-		Period: "A run with the option drift and with lease reads or old binaries. No seed selects such a run.",
+		Period: "A run with the option drift and with lease reads. No seed selects such a run.",
 		Reason: "Lease reads rely on the bound on clock drift.",
 	})
 	WrongClocks = define(Exception{
