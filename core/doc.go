@@ -6,7 +6,7 @@
 //	message, client's value,   +------+   records to append (Append, Save)
 //	tick, "durable up to P",   | Node |   messages to send now (Send)
 //	"applied up to i"     ---> | Step | -> messages to send after the fsync (SendAfterSync)
-//	                           +------+   commit index (Commit), entries for peers (Feed)
+//	                           +------+   commit index (State.Commit), entries for peers (Feed)
 //	                                      failed requests, time of the next tick
 //
 // # The contract

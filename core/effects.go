@@ -126,9 +126,6 @@ type Effects struct {
 	Send          []Envelope
 	SendAfterSync []Envelope
 
-	// Commit is the commit index. The host applies the entries up to it, in order.
-	Commit Instance
-
 	// Failed lists the requests that will not get a result from the state machine.
 	Failed []Failure
 	// Proposed lists the instance and ballot in which each request was proposed. The host responds

@@ -84,7 +84,6 @@ func New(cfg Config, r Restored, now Time) (*Node, error) {
 	n.election.readiness.readySince = Never
 	n.election.retryInterval = cfg.LeasePeriod / 10
 	n.campaignAfter(max(now, n.lease.freeAt(n.identity.member)), n.jitter())
-	n.effects.Commit = r.Commit
 	n.checkInvariants()
 	return n, nil
 }
@@ -217,7 +216,6 @@ func (n *Node) finish() {
 	n.effects.Position = n.log.lastPosition
 	n.addPositionsToTrace()
 	n.effects.State = HardState{Promised: n.acceptor.promised, Commit: n.learner.commit, LongestLease: n.lease.longestPeriod}
-	n.effects.Commit = n.learner.commit
 	n.effects.Wake = n.nextWake()
 	n.checkInvariants()
 }

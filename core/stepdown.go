@@ -248,15 +248,6 @@ type lagBackoff struct {
 	wait  time.Duration
 }
 
-// LagBackoff returns the remaining time during which this master will not step down because of
-// lagging followers. It returns 0 if this node is not the master.
-func (n *Node) LagBackoff() time.Duration {
-	if n.proposer.role != RoleMaster {
-		return 0
-	}
-	return max(0, n.election.lagBackoff.until.Sub(n.now))
-}
-
 // stepDownForLagging steps down if the lagging followers form a majority that could elect another
 // master. It reports whether the node stepped down.
 func (n *Node) stepDownForLagging() bool {

@@ -43,9 +43,6 @@ type Status struct {
 	Resent                      uint64
 	LeaseLeft                   time.Duration
 	StallTimeout                time.Duration // how long the master waits for an update to be chosen
-	// LagBackoff is the time left until this master may again step down because of lagging
-	// followers. It is 0 if this node is not the master.
-	LagBackoff time.Duration
 	// Wait is the reason why this node cannot vote, lead or get updates chosen. It is zero if there
 	// is no such problem.
 	Wait               Wait
@@ -191,7 +188,7 @@ func (r *Replica) Status(now core.Time) Status {
 	n := r.node
 	s := Status{Name: r.cfg.nodeName(), Role: n.Role(), AcceptsRequests: n.AcceptsRequests(), Ballot: n.Ballot(),
 		Promised: n.Promised(), Commit: n.Commit(), Applied: r.applier.applied, Last: n.Last(), InFlight: n.InFlight(),
-		StallTimeout: n.StallTimeout(), LagBackoff: n.LagBackoff(), Incarnation: r.cfg.Core.Incarnation,
+		StallTimeout: n.StallTimeout(), Incarnation: r.cfg.Core.Incarnation,
 		Cluster: n.Cluster(), Voter: n.Voter(), HighestKnownCommit: n.HighestKnownCommit(), Vote: n.Vote(),
 		Members: n.Membership(), Joining: n.Joining(), Wait: r.waitingFor(now), Refused: map[string]uint64{}}
 	s.Elections = r.elections

@@ -163,9 +163,9 @@ func writeUsers(t *testing.T, policy *auth.Policy) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	var file bytes.Buffer
-	require.NoError(t, w.Write(&file))
-	return file.Bytes(), nil
+	file, err := writeWithChecksum(w)
+	require.NoError(t, err)
+	return file, nil
 }
 
 func pinKey(user string) command.UserChange {

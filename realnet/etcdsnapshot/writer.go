@@ -3,7 +3,6 @@ package etcdsnapshot
 import (
 	"bufio"
 	"cmp"
-	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
 	"io"
@@ -67,7 +66,7 @@ type Writer struct {
 
 // NewWriter reads the keys of space and computes the size of the snapshot. It returns mvcc.ErrRestoring if
 // the key space is incomplete. The key space and the file that the function scratch returns must remain
-// usable until Write has returned. The snapshot records now as Contents.SavedAt.
+// usable until WriteDatabase has returned. The snapshot records now as Contents.SavedAt.
 func NewWriter(space mvcc.BatchReader, policy *auth.Policy, now time.Time, scratch Scratch) (*Writer, error) {
 	return newWriter(space, policy, now, scratch, sortBytes)
 }
@@ -89,17 +88,7 @@ func newWriter(space mvcc.BatchReader, policy *auth.Policy, now time.Time, scrat
 // Size returns the length of the snapshot in bytes, including its checksum.
 func (w *Writer) Size() int64 { return int64(w.layout.pages)*builtPageSize + checksumSize }
 
-// Write writes the snapshot to out.
-func (w *Writer) Write(out io.Writer) error {
-	sum := sha256.New()
-	if err := w.WriteDatabase(io.MultiWriter(out, sum)); err != nil {
-		return err
-	}
-	_, err := out.Write(sum.Sum(nil))
-	return err
-}
-
-// WriteDatabase is like Write, but leaves it to the caller to append the SHA-256 hash of the output.
+// WriteDatabase writes the snapshot to out. The caller must append the SHA-256 hash of the output.
 func (w *Writer) WriteDatabase(out io.Writer) error {
 	b := newBuilder(bufio.NewWriterSize(out, outputBytes))
 	b.writeHeaders(w.layout)

@@ -3,6 +3,7 @@ package etcdsnapshot
 import (
 	"bufio"
 	"bytes"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -79,12 +80,22 @@ func (s *writerScratch) write(space *writerSpace) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	var file bytes.Buffer
-	if err := w.Write(&file); err != nil {
+	file, err := writeWithChecksum(w)
+	if err != nil {
 		return nil, err
 	}
-	require.EqualValues(s.t, w.Size(), file.Len())
-	return file.Bytes(), nil
+	require.EqualValues(s.t, w.Size(), len(file))
+	return file, nil
+}
+
+// writeWithChecksum returns the complete snapshot file of w.
+func writeWithChecksum(w *Writer) ([]byte, error) {
+	var file bytes.Buffer
+	if err := w.WriteDatabase(&file); err != nil {
+		return nil, err
+	}
+	sum := sha256.Sum256(file.Bytes())
+	return append(file.Bytes(), sum[:]...), nil
 }
 
 // openWithBolt opens a copy of a database, and checks its consistency.
@@ -248,12 +259,12 @@ func TestWriter_KeepsNoValuesOnDiskAndLoadsThemAsItWrites(t *testing.T) {
 	require.Empty(t, space.batches)
 	require.Less(t, scratch.disk.Counters().BytesWritten, w.Size()/500)
 
-	require.ErrorIs(t, w.Write(closedOutput{}), io.ErrClosedPipe)
+	require.ErrorIs(t, w.WriteDatabase(closedOutput{}), io.ErrClosedPipe)
 	require.Len(t, space.batches, 1)
 	require.Greater(t, w.Size(), int64(2*loadBytes))
 
 	space.Failure = errors.New("the checkpoint was withdrawn")
-	require.ErrorIs(t, w.Write(io.Discard), space.Failure)
+	require.ErrorIs(t, w.WriteDatabase(io.Discard), space.Failure)
 }
 
 // The sizes are those at which a branch or a level is added.

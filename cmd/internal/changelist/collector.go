@@ -49,7 +49,6 @@ func (c *collector) add(cause kvstore.Cause, e kvstore.Effect) bool {
 		c.result.Last = c.update
 		c.result.Updates++
 	}
-	c.result.Changes++
 	c.effects++
 	switch {
 	case c.query.EveryKey:

@@ -61,8 +61,7 @@ type Result struct {
 	Gaps     []Gap           // parts of the interval whose changes are unknown
 	Warnings []string        // see archive.Route.Warnings
 
-	Changes    int  // number of changes of single keys, including those in summaries
-	Updates    int  // number of updates that made them
+	Updates    int  // number of updates that changed a selected key
 	Summarized bool // whether any Change is a summary
 	// Last is the last update that changed a selected key, if Updates is not 0.
 	Last Update

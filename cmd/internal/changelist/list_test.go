@@ -121,7 +121,6 @@ func TestList_SummarizesAnUpdateThatChangesManyKeys(t *testing.T) {
 	require.Equal(t, []string{"2.1 anonymous sequence() modified 1 k/09..k/09", "2.1 anonymous sequence() created 10 k/10..k/19",
 		"3.0 anonymous delete-prefix(k) deleted 20 k/00..k/19"}, all[MaxKeysListed:])
 	require.True(t, result.Summarized)
-	require.Equal(t, 41, result.Changes)
 
 	all, result = lines(t, bucket, Query{Keys: underK, EveryKey: true})
 	require.Len(t, all, 41)
