@@ -104,3 +104,17 @@ func Exists(d Disk, name string) (bool, error) {
 	}
 	return slices.Contains(names, path.Base(name)), err
 }
+
+// WriteFile creates the named file with the given contents, and syncs it. The name is durable only after
+// the caller has also synced the directory.
+func WriteFile(d Disk, name string, data []byte) error {
+	f, err := d.Create(name)
+	if err != nil {
+		return err
+	}
+	_, err = f.WriteAt(data, 0)
+	if err == nil {
+		err = f.Sync()
+	}
+	return errors.Join(err, f.Close())
+}

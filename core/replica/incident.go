@@ -380,15 +380,7 @@ func (f *incidentFile) write(d disk.Disk, dir, name string) error {
 		return err
 	}
 	temp := path.Join(dir, incidentTemp)
-	file, err := d.Create(temp)
-	if err != nil {
-		return err
-	}
-	_, err = file.WriteAt(f.encode(), 0)
-	if err == nil {
-		err = file.Sync()
-	}
-	if err := errors.Join(err, file.Close()); err != nil {
+	if err := disk.WriteFile(d, temp, f.encode()); err != nil {
 		return err
 	}
 	if err := d.Rename(temp, path.Join(dir, name)); err != nil {

@@ -132,14 +132,7 @@ func (in *intent) prepare(files replica.Files) error {
 		return err
 	}
 	temp, _ := in.firstNames()
-	f, err := files.Log.Create(path.Join(files.LogDir, temp))
-	if err != nil {
-		return err
-	}
-	if _, err = f.WriteAt(in.encode(), 0); err == nil {
-		err = f.Sync()
-	}
-	return errors.Join(err, f.Close())
+	return disk.WriteFile(files.Log, path.Join(files.LogDir, temp), in.encode())
 }
 
 // commit decides the recovery and completes it.

@@ -64,10 +64,8 @@ func (l Layout) LockOutEtcd(d disk.Disk) error {
 }
 
 func writeDurably(d disk.Disk, name, text string) error {
-	f, err := d.Create(name)
-	if err != nil {
+	if err := disk.WriteFile(d, name, []byte(text)); err != nil {
 		return err
 	}
-	_, err = f.WriteAt([]byte(text), 0)
-	return errors.Join(err, f.Sync(), f.Close(), d.SyncDir(path.Dir(name)))
+	return d.SyncDir(path.Dir(name))
 }
