@@ -9,6 +9,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/cmd/internal/term"
 	"github.com/openvstorage/arakoon-go/docs"
+	"github.com/openvstorage/arakoon-go/realnet/buildinfo"
 )
 
 func versionCommand(a *term.App) *cobra.Command {
@@ -21,7 +22,7 @@ functions of this binary.`,
 		Args:    cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			if a.IsJSON() {
-				commit, built := term.Revision()
+				commit, built := buildinfo.Revision()
 				return a.PrintJSON(term.Object{"version": docs.Version(), "commit": commit, "built": built,
 					"machine": runtime.GOOS + "/" + runtime.GOARCH, "go": runtime.Version(),
 					"functions": append([]string{}, a.Functions.Names()...)})

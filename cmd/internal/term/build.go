@@ -5,30 +5,14 @@ import (
 	"runtime"
 	"runtime/debug"
 	"strings"
-)
 
-// Revision returns the hash and time of the commit from which this binary was built. Each is
-// "unknown" if the build did not record it.
-func Revision() (commit, built string) {
-	commit = "unknown"
-	built = "unknown"
-	if info, ok := debug.ReadBuildInfo(); ok {
-		for _, s := range info.Settings {
-			switch s.Key {
-			case "vcs.revision":
-				commit = s.Value
-			case "vcs.time":
-				built = s.Value
-			}
-		}
-	}
-	return commit, built
-}
+	"github.com/openvstorage/arakoon-go/realnet/buildinfo"
+)
 
 // VersionText returns the output of --version. The revision must remain the first quoted word,
 // because scripts parse it.
 func VersionText() string {
-	commit, built := Revision()
+	commit, built := buildinfo.Revision()
 	var deps strings.Builder
 	if info, ok := debug.ReadBuildInfo(); ok {
 		for _, d := range info.Deps {

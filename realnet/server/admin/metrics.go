@@ -3,7 +3,6 @@ package admin
 import (
 	"maps"
 	"runtime"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -17,6 +16,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
+	"github.com/openvstorage/arakoon-go/realnet/buildinfo"
 	"github.com/openvstorage/arakoon-go/realnet/internal/metrics"
 	"github.com/openvstorage/arakoon-go/realnet/server/admin/diagnosis"
 )
@@ -48,14 +48,7 @@ func (m *collector) Gather() ([]*dto.MetricFamily, error) {
 
 // buildLabels returns the label values of the arakoon_build_info metric.
 func buildLabels(version, name string) [4]string {
-	commit := "unknown"
-	if b, ok := debug.ReadBuildInfo(); ok {
-		for _, set := range b.Settings {
-			if set.Key == "vcs.revision" {
-				commit = set.Value
-			}
-		}
-	}
+	commit, _ := buildinfo.Revision()
 	return [4]string{version, commit, runtime.Version(), name}
 }
 

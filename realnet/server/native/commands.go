@@ -4,11 +4,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"runtime"
-	"runtime/debug"
 	"sync"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/buildinfo"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
@@ -114,17 +114,7 @@ func (s *session) noNursery(op wire.Op) bool {
 // buildInfo returns the build description for the VERSION response, in the format of the OCaml
 // Arakoon.
 var buildInfo = sync.OnceValue(func() string {
-	revision, at := "unknown", "unknown"
-	if b, ok := debug.ReadBuildInfo(); ok {
-		for _, set := range b.Settings {
-			switch set.Key {
-			case "vcs.revision":
-				revision = set.Value
-			case "vcs.time":
-				at = set.Value
-			}
-		}
-	}
+	revision, at := buildinfo.Revision()
 	return fmt.Sprintf("revision: %s\ncompiled: %s\nmachine: %s\n", command.Quote("arakoon-go "+revision),
 		command.Quote(at), command.Quote(runtime.Version()+" "+runtime.GOOS+" "+runtime.GOARCH))
 })
