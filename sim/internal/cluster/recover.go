@@ -362,7 +362,7 @@ func readRecoveryPoint(header *oracle.Batch, view *kvstore.View) (r oracle.Recov
 func (w *World) recoverFromBest() {
 	candidates := slices.DeleteFunc(w.survivors(), func(n *Node) bool { return !n.Truth.SameCluster(w.Truth) })
 	if w.allMembersEmptied() {
-		candidates = slices.DeleteFunc(w.survivors(), func(n *Node) bool { return n.Position() == 0 })
+		candidates = slices.DeleteFunc(w.survivors(), func(n *Node) bool { return n.recoverable() == 0 })
 	}
 	if len(candidates) == 0 {
 		// A process that has survived a disk fault counts as unhealthy until it is restarted.
@@ -379,15 +379,19 @@ func (w *World) recoverFromBest() {
 		candidates = kept
 	}
 	if len(candidates) > 0 {
-		w.Recover(slices.MaxFunc(candidates, func(a, b *Node) int { return cmp.Compare(a.Position(), b.Position()) }),
+		w.Recover(slices.MaxFunc(candidates, func(a, b *Node) int { return cmp.Compare(a.recoverable(), b.recoverable()) }),
 			Recovery{})
 	}
 }
 
+// recoverable ranks the node as the source of a recovery. It is the node's Position, or 1 if the node has accepted entries
+// without learning that any was chosen. It is 0 only for an empty node.
+func (n *Node) recoverable() core.Instance { return max(n.Position(), min(n.Ledger.Last, 1)) }
+
 // allMembersEmptied reports whether no node of the wanted cluster has any of its data. A mistaken recovery causes that if
 // it fences all old members before it yields. The operator then recovers again from the node that has yielded.
 func (w *World) allMembersEmptied() bool {
-	mayHaveData := func(n *Node) bool { return n.Truth.SameCluster(w.Truth) && (!n.IsRunning() || n.Position() > 0) }
+	mayHaveData := func(n *Node) bool { return n.Truth.SameCluster(w.Truth) && (!n.IsRunning() || n.recoverable() > 0) }
 	return w.Truth.Log.Prefix > 0 && !slices.ContainsFunc(w.Nodes, mayHaveData)
 }
 
