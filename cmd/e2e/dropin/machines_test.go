@@ -118,9 +118,15 @@ func (m *member) idOf(name string) string {
 // waitOutput waits until the output of an arakoon command contains text, whatever its exit status is.
 func (m *member) waitOutput(text string, args ...string) {
 	m.t.Helper()
+	m.waitMatch(regexp.MustCompile(regexp.QuoteMeta(text)), args...)
+}
+
+// waitMatch is like waitOutput for a regular expression.
+func (m *member) waitMatch(pattern *regexp.Regexp, args ...string) {
+	m.t.Helper()
 	require.NoError(m.t, m.process.Poll(m.t.Context(), timeout, func() error {
 		out, _ := exec.Command(harness.Binary(m.t), append(args, "--endpoints", m.clients)...).CombinedOutput()
-		if !strings.Contains(string(out), text) {
+		if !pattern.Match(out) {
 			time.Sleep(harness.PollPause)
 			return errors.New(string(out))
 		}
@@ -131,7 +137,9 @@ func (m *member) waitOutput(text string, args ...string) {
 // waitVoters waits until the cluster has the given number of voters, and all of them can vote.
 func (m *member) waitVoters(count int) {
 	m.t.Helper()
-	m.waitOutput(fmt.Sprintf("%d of %[1]d voters can vote", count), "status")
+	// During an upgrade, the first line reports the versions instead of the votes.
+	all := fmt.Sprintf(`%d of %[1]d voters can vote|is healthy\. The nodes run different versions(?s:.*)DIGEST\n(m\d +\w+ +yes .*\n){%[1]d}\n`, count)
+	m.waitMatch(regexp.MustCompile(all), "status")
 }
 
 // requireRejoin starts the member, which must serve the secret in its first response and become one of the voters.
