@@ -377,6 +377,11 @@ func (n *Node) onNack(from Seat, m *Nack) {
 		if m.B == n.election.preVoteBallot && m.Reason == RefusedPromised {
 			n.election.deadline = min(n.election.deadline, n.now.Add(n.election.retryInterval+n.jitter()))
 		}
+		// A voter can have promised this ballot only if this node has used it before its disk was rolled back. If the
+		// ballot were used again, that voter would acknowledge its old entries in place of the new proposals.
+		if m.Promised == n.election.preVoteBallot {
+			n.abandonCampaign(n.jitter())
+		}
 	case RoleBlank, RoleLearner, RoleFollower:
 	}
 }

@@ -52,6 +52,18 @@ func TestPreVote_AGrantOfAnEarlierOneDoesNotCount(t *testing.T) {
 	require.Equal(t, Ballot{b2.Round + 1, 1}, s.n.Promised(), "above all that it heard of")
 }
 
+func TestPreVote_ABallotThatWasUsedBeforeARollbackIsSkipped(t *testing.T) {
+	s := newSolo(t, Restored{})
+	s.wait(testLease)
+	used := sent[*PreVote](s.eff.Send).B
+	s.hear(2, &Nack{B: used, Reason: RefusedPromised, Promised: used})
+	s.hear(1, &PreVoteGranted{B: used})
+	require.True(t, s.n.Promised().IsZero())
+
+	s.wait(testLease)
+	require.True(t, used.Less(sent[*PreVote](s.eff.Send).B))
+}
+
 // Requests are repeated, and eventually abandoned.
 func TestElection_RetriesPreVoteAndPrepareThenGivesUp(t *testing.T) {
 	for _, role := range []Role{RolePreCandidate, RoleCandidate} {

@@ -181,5 +181,8 @@ func (g *ChosenLog) CheckSetting(who string, s core.Setting, commit core.Instanc
 	if !bytes.Equal(core.MembersValue(0, s.Members), core.MembersValue(0, want.Members)) {
 		check = "one-configuration"
 	}
+	if s.String() == want.String() {
+		return Violated(check, "%s uses the setting %#v, but the entries through instance %d result in %#v", who, s, i, want)
+	}
 	return Violated(check, "%s uses the setting %q, but the entries through instance %d result in %q", who, s, i, want)
 }
