@@ -161,6 +161,13 @@ func TestFrames_AViolationIsReportedWithGOAWAY(t *testing.T) {
 	p.AwaitAllReleased()
 }
 
+func TestFrames_AnOverflowOfTheWindowOfAStreamResetsIt(t *testing.T) {
+	t.Parallel()
+	raw := newRawPeer(newPort(t))
+	raw.Send(callHeaders(1, pb.KV_Put_FullMethodName), appendFrame(nil, http2.FrameWindowUpdate, 1, math.MaxInt32))
+	require.Equal(t, http2.ErrCodeFlowControl, await[*http2.RSTStreamFrame](raw).ErrCode)
+}
+
 func TestDrain_ServesTheCallsInFlightAndRefusesLaterOnes(t *testing.T) {
 	t.Parallel()
 	p := newPort(t)
