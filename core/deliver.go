@@ -16,6 +16,7 @@ func (n *Node) onDeliver(env *Envelope) {
 		return
 	}
 	n.noteLineage(env)
+	n.noteRetraction(env)
 	n.noteVersion(env)
 	n.noteFunctions(env)
 	n.noteVote(env)

@@ -27,7 +27,7 @@ type learner struct {
 // peer holds the information that this node has about another node.
 type peer struct {
 	incarnation Incarnation // the peer's last reported disk ID, or zero if unknown
-	commit      Instance    // highest commit index that the peer has reported
+	commit      Instance    // highest commit index that the peer has reported, and not retracted
 	// waitingSince is the time of the oldest unanswered request for entries that the peer claims to
 	// have, or 0 if there is none.
 	waitingSince Time
@@ -112,6 +112,23 @@ func (n *Node) setCommit(i Instance) {
 func (n *Node) withholdsEntries(seat Seat) bool {
 	since := n.learner.peers[seat].waitingSince
 	return since != 0 && n.now >= since.Add(n.cfg.diskTimeout()/2)
+}
+
+// noteRetraction lowers the recorded commit index of a peer that withholds entries and now reports a lower index,
+// for example because its disk was rolled back.
+//
+// This node would otherwise count as behind until the cluster reached that index again, and refuse the very updates that
+// could bring it there. Forgetting a report is safe, because a restart forgets all of them. A message with an empty
+// Branch retracts nothing.
+func (n *Node) noteRetraction(env *Envelope) {
+	p := &n.learner.peers[env.From]
+	if env.Branch.Commit == 0 || env.Branch.Commit >= p.commit || !n.withholdsEntries(env.From) {
+		return
+	}
+	p.commit = env.Branch.Commit
+	if p.commit <= n.learner.commit {
+		p.waitingSince = 0
+	}
 }
 
 // learnCommit advances a follower's commit index towards the index reported by the master of ballot

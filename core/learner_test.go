@@ -254,3 +254,19 @@ func TestFetch_TheTimeoutLearnsFromResponsesOnly(t *testing.T) {
 	require.Equal(t, Instance(2), s.n.Commit())
 	require.Less(t, s.n.learner.fetchTimeout, minFetchTimeout)
 }
+
+func TestLearner_ForgetsACommitIndexOnlyIfThePeerWithholdsItsEntriesAndReportsALowerOne(t *testing.T) {
+	s := newSolo(t, Restored{})
+	report := func(commit Instance) {
+		s.step(Deliver{Envelope{From: 1, To: 0, Cluster: s.g.Cluster, FromInc: Incarnation{2}, ToInc: Incarnation{1},
+			Branch: Branch{Commit: commit}, Msg: &Nack{Commit: commit}}})
+	}
+	report(5)
+	report(3)
+	require.EqualValues(t, 5, s.n.HighestKnownCommit(), "the message may have been delayed")
+	s.wait(s.n.cfg.diskTimeout())
+	report(5)
+	require.EqualValues(t, 5, s.n.HighestKnownCommit(), "the network may drop the entries")
+	report(3)
+	require.EqualValues(t, 3, s.n.HighestKnownCommit())
+}
