@@ -124,7 +124,8 @@ func TestNpmEtcd3TestsWithUsersPass(t *testing.T) {
 			"--require=lib/test/_setup.js", "--grep=roles and auth|cancelled upon creation",
 			"lib/test/roles.test.js", "lib/test/watch.test.js")
 		cmd.Dir = dir
-		cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "ETCD_ADDR=" + c.EtcdAddress(node.Name),
+		// gRPC's library passes the host as the server name of TLS, for which Node.js 26 refuses an IP address.
+		cmd.Env = []string{"PATH=" + os.Getenv("PATH"), fmt.Sprint("ETCD_ADDR=localhost:", node.EtcdPort),
 			"ETCD_VERSION=" + version.Version}
 		out, err := cmd.CombinedOutput()
 		t.Logf("%s", out)
