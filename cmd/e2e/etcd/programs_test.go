@@ -30,7 +30,7 @@ const (
 	postgresVersion   = "15"
 	etcd3gwVersion    = "2.8.0"
 	jetcdVersion      = "0.8.6"
-	rustClientVersion = "0.5.1"
+	rustClientVersion = "0.6.1"
 	pythonEtcdVersion = "0.12.0"
 	grpcioVersion     = "1.86.1"
 	npmEtcd3Version   = "1.0.2" // the last version whose package includes its tests
