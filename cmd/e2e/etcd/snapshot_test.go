@@ -324,6 +324,13 @@ func TestSnapshotLeavesTheDiskAsItWas(t *testing.T) {
 	leaveFree(3 * dataBytes)
 	mustSave(t, c, soleNode)
 	require.NoError(t, os.Remove(ballast))
+	// The node measures its disk once a second, and the next updates need more than it may have found last.
+	require.NoError(t, harness.Poll(t.Context(), harness.Timeout, func() error {
+		if measured := c.Metric(soleNode, "arakoon_disk_free_bytes"); measured < diskBytes/2 {
+			return fmt.Errorf("the node reports %.0f free bytes", measured)
+		}
+		return nil
+	}))
 
 	t.Log("the disk fills up during the download of a snapshot whose index needs a file")
 	require.NoError(t, runAll(30, 4, func(txn int) error {
