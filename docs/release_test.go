@@ -107,5 +107,5 @@ func TestGateRecordsNothingUnlessAllOfItPassesOnOneCommit(t *testing.T) {
 	r.fails("rm -r bin && "+gate, "failed=1 outdated=0 not_run=0")
 	r.fails(check, notPassed)
 	r.succeeds("AGAIN=1 RUN=SUITE=faults " + gate + " && " + check)
-	require.Equal(t, "e2e SUITE=faults SHORT=1", strings.TrimSpace(r.succeeds("cat bin/commands")))
+	require.Equal(t, "e2e SUITE=faults SHORT=1 ARGS=-skip=^TestControl", strings.TrimSpace(r.succeeds("cat bin/commands")))
 }
