@@ -62,7 +62,9 @@ func (c *Cluster) WaitEqual(ctx context.Context) (admin.StatusPage, error) {
 		for _, name := range c.Names() {
 			page, err := c.Status(ctx, name)
 			if err != nil {
-				why = err
+				if why == nil || ctx.Err() == nil { // the end of the wait must not hide its cause
+					why = err
+				}
 				break
 			}
 			pages = append(pages, page)
