@@ -13,23 +13,26 @@ import (
 // can raise it.
 var StatusTimeout = 2 * time.Second
 
+// scanTimeout limits the requests of WaitEqual, for which a node may read all of a small store from a slow disk.
+const scanTimeout = 30 * time.Second
+
 // Status fetches the status page of a node.
 func (c *Cluster) Status(ctx context.Context, name string) (admin.StatusPage, error) {
-	return c.fetchStatus(ctx, name, false)
+	return c.fetchStatus(ctx, name, false, StatusTimeout)
 }
 
 // Brief fetches the status page of a node without the state of its store, which is cheaper for the
 // node.
 func (c *Cluster) Brief(ctx context.Context, name string) (admin.StatusPage, error) {
-	return c.fetchStatus(ctx, name, true)
+	return c.fetchStatus(ctx, name, true, StatusTimeout)
 }
 
-func (c *Cluster) fetchStatus(ctx context.Context, name string, brief bool) (admin.StatusPage, error) {
+func (c *Cluster) fetchStatus(ctx context.Context, name string, brief bool, timeout time.Duration) (admin.StatusPage, error) {
 	n := c.Config().Node(name)
 	if n == nil {
 		return admin.StatusPage{}, fmt.Errorf("no node %s in configuration file %s", name, c.Config().File)
 	}
-	ctx, cancel := context.WithTimeout(ctx, StatusTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	return adminclient.Status(ctx, c.Config(), n, brief)
 }
@@ -60,7 +63,7 @@ func (c *Cluster) WaitEqual(ctx context.Context) (admin.StatusPage, error) {
 	for {
 		var pages []admin.StatusPage
 		for _, name := range c.Names() {
-			page, err := c.Status(ctx, name)
+			page, err := c.fetchStatus(ctx, name, false, max(StatusTimeout, scanTimeout))
 			if err != nil {
 				if why == nil || ctx.Err() == nil { // the end of the wait must not hide its cause
 					why = err
