@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/openvstorage/arakoon-go/core/remedy"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
 
 // Severity indicates how urgent a finding is.
@@ -93,12 +94,20 @@ func (c *Cluster) Findings() []Finding {
 	var all []Finding
 	for _, f := range found {
 		// The step concerns the first affected node, or else the cluster of the local node.
-		m := c.Local.Find(cmp.Or(cmp.Or(f.Nodes...), c.Local.Source))
-		next := f.Next.For(m != nil && m.UsesEtcdFlags())
+		next := f.Next.For(c.usesEtcdFlags(cmp.Or(cmp.Or(f.Nodes...), c.Local.Source)))
 		all = append(all, Finding{f.Severity, f.Summary, next.Text, next.Commands, f.Nodes})
 	}
 	slices.SortStableFunc(all, func(a, b Finding) int { return cmp.Compare(b.Severity, a.Severity) })
 	return all
+}
+
+// usesEtcdFlags reports whether a node was started with etcd's flags. The membership lacks the ports of a node that has
+// not started yet, was removed or belongs to another cluster. Such a node is assumed to resemble the members.
+func (c *Cluster) usesEtcdFlags(name string) bool {
+	if m := c.Local.Find(name); m != nil && m.ClientPort != 0 {
+		return m.UsesEtcdFlags()
+	}
+	return slices.ContainsFunc(c.Local.Members, func(m clusterinfo.Member) bool { return m.UsesEtcdFlags() })
 }
 
 // healthyFinding returns the finding for a cluster without problems. The cluster must have a

@@ -212,3 +212,18 @@ func TestNoMaster_AdvisesARecoveryOnlyOnANodeWithData(t *testing.T) {
 	hasNoCopy(1, 0)(c)
 	requireCritical(t, c.Verdict(), "no running node has the data.* member.etcd")
 }
+
+func TestFindings_ANodeOutsideTheMembershipGetsTheStepsOfTheMembers(t *testing.T) {
+	withPorts := func(admin int) *Cluster {
+		c := healthy(3)
+		c.Nodes[2].Response.Cluster = "bbbe08a8"
+		c.Local.Members = c.Local.Members[:2]
+		for i := range c.Local.Members {
+			c.Local.Members[i].ClientPort = 2379
+			c.Local.Members[i].AdminPort = admin
+		}
+		return c
+	}
+	require.Contains(t, withPorts(2379).Findings()[0].Next, "--initial-cluster-state existing")
+	require.Contains(t, withPorts(2381).Findings()[0].Next, "the current configuration file")
+}
