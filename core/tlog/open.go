@@ -210,7 +210,7 @@ func (l *Log) loadID(names []string) (*idFile, *recovery, error) {
 			join(l.opts.Dir, idName), id.cluster, l.opts.ClusterID)
 	case id.node != l.opts.Node:
 		//archcheck:allow advice because many callers wrap the errors of opening files
-		return nil, nil, foreignf("%s belongs to node %q, but this process was started as node %q. Next: start it as %[2]s, or point tlog_dir at this node's own directory",
+		return nil, nil, foreignf("%s belongs to node %q, but this process was started as node %q. Next: start it as %[2]s, or start %[3]s with its own directories",
 			join(l.opts.Dir, idName), id.node, l.opts.Node)
 	}
 	if damage != "" {

@@ -265,6 +265,8 @@ func (s *site) add(m *machine, name string, learner bool) error {
 	m.usual.state = "existing"
 	m.usual.others = s.othersOf(m, s.members())
 	m.invited = true
+	m.unseen = true
+	m.firstName = ""
 	s.ledger.noteStart(m.usual.dir, true) // its process may be waiting already
 	return s.changeMember(m, func(ctx context.Context, cluster pb.ClusterClient, entry *pb.Member) (err error) {
 		if entry == nil {
@@ -298,6 +300,9 @@ func (s *site) remove(machines ...*machine) error {
 		}
 		m.member = err != nil
 		m.invited = m.member
+		if !m.member {
+			s.ledger.noteRemoval(m.usual.dir)
+		}
 		return err
 	})
 }

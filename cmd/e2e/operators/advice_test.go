@@ -166,13 +166,17 @@ func (s *site) recoverAsAdvised(st step, match []string) bool {
 	return true
 }
 
-// keepOriginalCluster gives up the clusters that members have created by mistake.
-func (s *site) keepOriginalCluster(step, []string) bool {
+// keepOriginalCluster gives up the clusters that members have created by mistake. If there is none, both clusters descend
+// from the original one, and the operator keeps the one that status has described.
+func (s *site) keepOriginalCluster(st step, _ []string) bool {
 	var names []string
 	for _, m := range s.wanted() {
 		if s.ledger.state(m.usual.dir).foreign {
 			names = append(names, m.usual.name)
 		}
+	}
+	if len(names) == 0 {
+		names = st.Nodes
 	}
 	return s.startEmpty(names)
 }

@@ -3,6 +3,7 @@
 package operators
 
 import (
+	"fmt"
 	"maps"
 	"os"
 	"regexp"
@@ -58,6 +59,11 @@ var differences = []difference{
 		sign: regexp.MustCompile(`There is no master: \d of \d voters can vote`),
 	},
 	{
+		reason:  "an empty first member that could not be called has created a cluster, and the others have no majority without it",
+		section: "Identity of members", after: wipes, lostVotes: true,
+		sign: regexp.MustCompile(`reports an incident: called by other cluster`),
+	},
+	{
 		reason:  "a cluster whose disks are all lost is created again only by all of its initial members",
 		section: waitsSection, after: wipes, lostVotes: true,
 		sign: regexp.MustCompile(`the cluster has not been bootstrapped`),
@@ -100,12 +106,32 @@ const refusedByEtcd = "etcd has refused to remove this member, because another o
 // unhealthy matches the errors with which etcd's --strict-reconfig-check refuses a change.
 var unhealthy = regexp.MustCompile(`etcdserver: unhealthy cluster|not enough started members`)
 
+// These are the reasons for which a member's own directory keeps it out. See "Identity of members" and waitsSection.
+const (
+	removedDisk = "a removed disk never returns, and with etcd this directory was still empty when it was removed"
+	keptName    = "a member keeps the name under which it has joined, whereas etcd accepts another one at each start"
+)
+
+// whyBarred returns one of those reasons, or "". The argument log is the last line of the member's log.
+func whyBarred(m *machine, d *disk, log string) string {
+	switch {
+	case d.removed:
+		return removedDisk
+	case m.firstName != "" && strings.Contains(log, fmt.Sprintf("belongs to node %q", m.firstName)):
+		return keptName
+	}
+	return ""
+}
+
 // explain returns the reason why a machine serves only with etcd, or "" if that is a fault.
 func (v *verdict) explain(machine string) string {
 	for i, a := range v.sequence.actions {
 		if a.verb == "remove" && a.machines[0] == machine && unhealthy.MatchString(v.etcd.Failed[i]) && v.ours.Failed[i] == "" {
 			return refusedByEtcd
 		}
+	}
+	if reason := v.ours.Barred[machine]; reason != "" {
+		return reason
 	}
 	signs := append(slices.Collect(maps.Values(v.ours.Idle)), v.ours.Status)
 	for _, d := range differences {
@@ -155,6 +181,15 @@ func TestTheLedgerExcusesALossOnlyForItsReasons(t *testing.T) {
 			l.replace("a", &disk{})
 			l.noteLocalRead("a", "a", l.state("b").holds)
 			l.replace("b", &disk{})
+		}, ""},
+		{"the only voter, beside two removed disks", all[2:], func(l *ledger) {
+			l.noteRemoval("a")
+			l.noteRemoval("b")
+			l.replace("c", &disk{})
+		}, majorityDestroyed},
+		{"one of two voters, beside a removed disk", all[2:], func(l *ledger) {
+			l.noteRemoval("a")
+			l.replace("c", &disk{})
 		}, ""},
 		{"an image beside two holders", all, func(l *ledger) { l.replace("a", &disk{outdated: true}) }, ""},
 		{"an image beside one holder", all[:2], func(l *ledger) { l.replace("a", &disk{outdated: true}) }, olderCopyVotes},
@@ -208,6 +243,22 @@ func TestOnlyEtcdsCheckOfHealthExcusesARemovedMember(t *testing.T) {
 	require.Empty(t, explain("c", map[int]string{1: refusal}, nil))
 	require.Empty(t, explain("b", map[int]string{1: "context deadline exceeded"}, nil))
 	require.Empty(t, explain("b", map[int]string{1: refusal}, map[int]string{1: "no quorum"}))
+}
+
+func TestOnlyARemovalOrTheFirstNameBarsADirectory(t *testing.T) {
+	l := ledgerWithUpdate("a", "b")
+	l.noteRemoval("a")
+	l.noteRemoval("c")
+	require.Equal(t, removedDisk, whyBarred(&machine{}, l.state("a"), ""))
+	require.Empty(t, whyBarred(&machine{}, l.state("b"), ""), "it was not removed")
+	require.Empty(t, whyBarred(&machine{}, l.state("c"), ""), "it was empty")
+	l.replace("a", &disk{})
+	require.Empty(t, whyBarred(&machine{}, l.state("a"), ""), "it was emptied")
+
+	const log = `ID belongs to node "e", but this process was started as node "d"`
+	require.Equal(t, keptName, whyBarred(&machine{firstName: "e"}, &disk{}, log))
+	require.Empty(t, whyBarred(&machine{}, &disk{}, log), "it had joined under its usual name")
+	require.Empty(t, whyBarred(&machine{firstName: "e"}, &disk{}, "node stopped"))
 }
 
 func TestALossThatEtcdAvoidsFailsUnlessAMajorityWasDestroyed(t *testing.T) {

@@ -37,6 +37,8 @@ type disk struct {
 	accidental bool
 	// established is true once the node has reported its vote after a linearizable read.
 	established bool
+	// removed is true if the cluster has removed the member while this directory held its data.
+	removed bool
 	// The field lacks holds the acknowledged updates that were missing from the last linearizable read.
 	lacks keys
 }
@@ -110,6 +112,19 @@ func (l *ledger) noteUnreachable(dir string) {
 	defer l.mu.Unlock()
 	if d := l.disk(dir); len(d.holds) == 0 {
 		d.unreachable = true
+	}
+}
+
+// noteRemoval records that the member in a directory was removed. If its machine is added again, the directory has no
+// vote, and counts as a copy only of the updates that it shows. It may have missed those that were sent during the removal.
+func (l *ledger) noteRemoval(dir string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	d := l.disk(dir)
+	d.removed = len(d.holds) > 0
+	d.established = false
+	for _, u := range l.updates {
+		delete(u.copies, dir)
 	}
 }
 

@@ -25,6 +25,7 @@ type outcome struct {
 	// These fields describe the end of the sequence, before any advice was followed.
 	Serving   []string          // the voters that serve
 	Idle      map[string]string // the other members that should serve, each with the end of its log
+	Barred    map[string]string // the idle members whose own directories keep them out, each with the reason
 	Losses    []string          // the exclusions under which a serving member lacks acknowledged updates
 	LostVotes bool              // see site.hasLostVotes
 	Status    string            // the output of arakoon status, if a member is idle
@@ -130,6 +131,7 @@ func (s *site) findSplit(serving []*machine) string {
 func (s *site) describeEnd(serving []*machine) {
 	o := &s.outcome
 	o.Idle = map[string]string{}
+	o.Barred = map[string]string{}
 	if len(serving) > 0 {
 		// A change of the members that has timed out may have taken effect since.
 		_ = serving[0].client.call(s.t.Context(), func(ctx context.Context) error {
@@ -145,6 +147,7 @@ func (s *site) describeEnd(serving []*machine) {
 			o.Losses = append(o.Losses, s.ledger.losses(m.started.dir)...)
 		case !m.learner:
 			o.Idle[m.id] = s.lastLine(m)
+			o.Barred[m.id] = whyBarred(m, s.ledger.state(m.usual.dir), o.Idle[m.id])
 		}
 	}
 	s.logf("serving: %s", strings.Join(o.Serving, ", "))

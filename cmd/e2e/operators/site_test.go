@@ -79,9 +79,13 @@ type machine struct {
 	member  bool // the operator intends it to be a member
 	learner bool
 	invited bool // it was added, although that command may have failed
+	unseen  bool // it was added, and has not shown any data of the cluster before its last start
 	lost    bool // it stays off
 	cut     bool
 	frozen  bool
+
+	// firstName is the wrong name with which it was started before it had joined, if there is one.
+	firstName string
 
 	started settings // of the last process
 	process *harness.Process
@@ -177,6 +181,9 @@ func (s *site) launch(m *machine, with settings) {
 	s.kill(m)
 	m.started = with
 	m.lost = false
+	if m.member && m.unseen && with.name != m.usual.name {
+		m.firstName = with.name
+	}
 	// With another name and no peers, nothing in the flags refers to the cluster.
 	refersToCluster := with.token == ownToken && (with.name == m.usual.name || with.others != "")
 	s.ledger.noteStart(with.dir, (m.member || m.invited) && refersToCluster)
@@ -220,6 +227,7 @@ func (s *site) kill(m *machine) {
 		m.client.close()
 		m.client = nil
 		m.frozen = false
+		m.unseen = m.unseen && !s.ledger.hasHistory(m.started.dir)
 	}
 }
 
@@ -239,13 +247,15 @@ func (s *site) copyDir(from, to string) {
 	}
 }
 
-// noteIsolation informs the ledger of each process that lists only itself, and that no other member can call.
+// noteIsolation informs the ledger of each process that lists only itself with the state new, and that no other member
+// can call. The members do not call a machine that was removed.
 func (s *site) noteIsolation() {
 	for _, m := range s.filter((*machine).isRunning) {
 		calls := func(other *machine) bool {
 			return other != m && other.member && other.isReachable() && s.ledger.hasHistory(other.started.dir) && !s.prepares(other)
 		}
-		if m.started.others == "" && (!m.isReachable() || m.started.port != m.usual.port || len(s.filter(calls)) == 0) {
+		isCalled := m.member && m.isReachable() && m.started.port == m.usual.port && len(s.filter(calls)) > 0
+		if m.started.others == "" && m.started.state == "new" && !isCalled {
 			s.ledger.noteUnreachable(m.started.dir)
 		}
 	}
