@@ -252,6 +252,12 @@ func tlsRenew(a *term.App, cfg *config.Config, ca *authority.Authority, end time
 	for _, c := range renewed {
 		names = append(names, c.Name)
 	}
+	// A machine that was set up from admin.bundle has the CA, but no certificate of a node.
+	if missing := slices.DeleteFunc(cfg.Names(), func(node string) bool { return slices.Contains(names, node) }); len(missing) > 0 {
+		return errors.Join(setupcmd.RefreshBundles(a, ca), fmt.Errorf("renewed only %s, because this machine has no certificate of %s. "+
+			"Next: run arakoon config bundle %s, which creates new keys, and install the bundles",
+			strings.Join(names, ", "), strings.Join(missing, ", "), strings.Join(missing, " ")))
+	}
 	if ca.Replacing() {
 		return printFiles(a, ca, names, installStep("the users", "ca.crt, NAME.crt and NAME.key")+
 			"; once arakoon tls show warns of no user, update the nodes; then run: arakoon tls ca drop")
