@@ -74,7 +74,8 @@ func permissionAdvice(path string) string {
 	}
 	for _, part := range splitPath(path) {
 		if !canAccess(at, unix.X_OK) {
-			return DescribeOwner(at) + ": allow this user to traverse it (chmod o+x), or choose another location"
+			return fmt.Sprintf("%s: if it is the node's own directory, run chown -R %s on it. Otherwise allow this user to traverse it "+
+				"(chmod o+x), or choose another location", DescribeOwner(at), userName(os.Geteuid()))
 		}
 		next := filepath.Join(at, part)
 		if _, err := os.Stat(next); err != nil {
@@ -94,9 +95,9 @@ func permissionAdvice(path string) string {
 		return "the owner and mode of " + at + " permit access: check SELinux, AppArmor or the network file server"
 	case OwnerOf(info) == me:
 		return fmt.Sprintf("its mode is %v: chmod u+rw %s", info.Mode().Perm(), at)
-	case info.IsDir():
-		return fmt.Sprintf("%s: if only Arakoon uses it, run chown -R %s %s; otherwise choose another directory",
-			DescribeOwner(at), userName(me), at)
+	case info.IsDir(): // this may be a directory of the system, such as /var/lib, which must keep its owner
+		return fmt.Sprintf("%s: if it is the node's own directory, run chown -R %s on it. Otherwise create a directory for this user",
+			DescribeOwner(at), userName(me))
 	}
 	if up, err := os.Stat(dir); err == nil && OwnerOf(up) == me { // another user created files in our directory
 		return fmt.Sprintf("%s: chown -R %s %s", DescribeOwner(at), userName(me), dir)

@@ -71,10 +71,10 @@ func TestPermissionAdvice(t *testing.T) {
 		require.Contains(t, advice, want)
 	}
 	says(file, file+" belongs to root, and this process runs as 54321: chown 54321 "+file)
-	says(filepath.Join(dir, "new"), dir+" belongs to root, and this process runs as 54321: if only Arakoon uses it, run chown -R")
+	says(filepath.Join(dir, "new"), dir+" belongs to root, and this process runs as 54321: if it is the node's own directory, run chown -R 54321 on it. Otherwise create")
 	require.NoError(t, os.Chown(dir, other, 0))
 	says(file, ": chown -R 54321 "+dir)
 	require.NoError(t, os.Chown(dir, 0, 0))
 	require.NoError(t, os.Chmod(dir, 0o700))
-	says(file, dir+" belongs to root, and this process runs as 54321: allow this user to traverse it")
+	says(file, "run chown -R 54321 on it. Otherwise allow this user to traverse it")
 }
