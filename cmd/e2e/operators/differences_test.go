@@ -109,6 +109,7 @@ var unhealthy = regexp.MustCompile(`etcdserver: unhealthy cluster|not enough sta
 // These are the reasons for which a member's own directory keeps it out. See "Identity of members" and waitsSection.
 const (
 	removedDisk = "a removed disk never returns, and with etcd this directory was still empty when it was removed"
+	ownCluster  = "an empty first member that could not be called has created a cluster, which never merges with the original one"
 	keptName    = "a member keeps the name under which it has joined, whereas etcd accepts another one at each start"
 )
 
@@ -117,6 +118,8 @@ func whyBarred(m *machine, d *disk, log string) string {
 	switch {
 	case d.removed:
 		return removedDisk
+	case d.accidental:
+		return ownCluster
 	case m.firstName != "" && strings.Contains(log, fmt.Sprintf("belongs to node %q", m.firstName)):
 		return keptName
 	}
@@ -245,7 +248,7 @@ func TestOnlyEtcdsCheckOfHealthExcusesARemovedMember(t *testing.T) {
 	require.Empty(t, explain("b", map[int]string{1: refusal}, map[int]string{1: "no quorum"}))
 }
 
-func TestOnlyARemovalOrTheFirstNameBarsADirectory(t *testing.T) {
+func TestADirectoryIsBarredOnlyForItsReasons(t *testing.T) {
 	l := ledgerWithUpdate("a", "b")
 	l.noteRemoval("a")
 	l.noteRemoval("c")
@@ -254,6 +257,11 @@ func TestOnlyARemovalOrTheFirstNameBarsADirectory(t *testing.T) {
 	require.Empty(t, whyBarred(&machine{}, l.state("c"), ""), "it was empty")
 	l.replace("a", &disk{})
 	require.Empty(t, whyBarred(&machine{}, l.state("a"), ""), "it was emptied")
+
+	l.noteUnreachable("a")
+	require.Empty(t, whyBarred(&machine{}, l.state("a"), ""), "it has created no cluster")
+	l.noteRead("a", "a", time.Now().Add(time.Second), keys{})
+	require.Equal(t, ownCluster, whyBarred(&machine{}, l.state("a"), ""))
 
 	const log = `ID belongs to node "e", but this process was started as node "d"`
 	require.Equal(t, keptName, whyBarred(&machine{firstName: "e"}, &disk{}, log))
