@@ -100,8 +100,9 @@ var differences = []difference{
 	},
 }
 
-// refusedByEtcd is the reason if the two clusters cannot be compared with respect to a machine. See waitsSection.
-const refusedByEtcd = "etcd has refused to remove this member, because another one was unhealthy, and Arakoon has not"
+// refusedByEtcd is the reason if the two clusters cannot be compared with respect to a machine. That is the removed one, or
+// any other if the actions have left no majority without it. See waitsSection.
+const refusedByEtcd = "etcd has refused to remove a member, because another one was unhealthy, and Arakoon has not"
 
 // unhealthy matches the errors with which etcd's --strict-reconfig-check refuses a change.
 var unhealthy = regexp.MustCompile(`etcdserver: unhealthy cluster|not enough started members`)
@@ -129,7 +130,8 @@ func whyBarred(m *machine, d *disk, log string) string {
 // explain returns the reason why a machine serves only with etcd, or "" if that is a fault.
 func (v *verdict) explain(machine string) string {
 	for i, a := range v.sequence.actions {
-		if a.verb == "remove" && a.machines[0] == machine && unhealthy.MatchString(v.etcd.Failed[i]) && v.ours.Failed[i] == "" {
+		differs := a.verb == "remove" && unhealthy.MatchString(v.etcd.Failed[i]) && v.ours.Failed[i] == ""
+		if differs && (a.machines[0] == machine || v.ours.LostVotes) {
 			return refusedByEtcd
 		}
 	}
@@ -246,6 +248,11 @@ func TestOnlyEtcdsCheckOfHealthExcusesARemovedMember(t *testing.T) {
 	require.Empty(t, explain("c", map[int]string{1: refusal}, nil))
 	require.Empty(t, explain("b", map[int]string{1: "context deadline exceeded"}, nil))
 	require.Empty(t, explain("b", map[int]string{1: refusal}, map[int]string{1: "no quorum"}))
+
+	v := verdict{sequence: sequence{actions: actions("remove b; wipe c")}, ours: outcome{LostVotes: true}}
+	require.Empty(t, v.explain("c"))
+	v.etcd.Failed = map[int]string{0: refusal}
+	require.Equal(t, refusedByEtcd, v.explain("c"))
 }
 
 func TestADirectoryIsBarredOnlyForItsReasons(t *testing.T) {
