@@ -186,9 +186,8 @@ func TestMistakenRecoveryLosesNoAcknowledgedUpdate(t *testing.T) {
 	})
 }
 
-func TestRolledBackMajorityWithoutUpdatesYieldsAndStatusNamesTheSurvivor(t *testing.T) {
-	t.Parallel()
-	c := startCluster(t, 3)
+// rollBackMajorityWithoutUpdates puts node0 and node1 back to older disks, and returns once they have yielded to node2.
+func (c *cluster) rollBackMajorityWithoutUpdates() {
 	c.waitEqual()
 	c.KillNodes(node0, node1)
 	snapshots := []string{c.copyDisk(node0), c.copyDisk(node1)}
@@ -201,6 +200,26 @@ func TestRolledBackMajorityWithoutUpdatesYieldsAndStatusNamesTheSurvivor(t *test
 	c.Master()
 	c.StartNodes(node2)
 	c.waitStopped(node0, node1)
+}
+
+func TestStatusNamesAYieldedNodeIfTheOtherHistoryIsLost(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3)
+	c.rollBackMajorityWithoutUpdates()
+	c.startEmpty(node2)
+
+	c.WaitForAdvice(`Only if all of its disks are lost: to keep this history, stop all nodes, and run on the machine of`)
+	c.StopNodes(node0, node1, node2)
+	c.recoverOn(node0)
+	c.startEmpty(node1, node2)
+	c.Master()
+	c.waitEqual()
+}
+
+func TestRolledBackMajorityWithoutUpdatesYieldsAndStatusNamesTheSurvivor(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3)
+	c.rollBackMajorityWithoutUpdates()
 
 	c.WaitForAdvice(`a majority has yielded to this history, so stop ` + node2 + ` and run arakoon cluster recover`)
 	c.StopNodes(node0)

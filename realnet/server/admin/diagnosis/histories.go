@@ -108,11 +108,18 @@ func conflicts(c *Cluster) (all []finding) {
 // yieldedHistories reports the nodes that have stopped so that another history can continue. They may be a majority,
 // in which case emptying them would not restore the service.
 func yieldedHistories(c *Cluster) (all []finding) {
+	continuing := c.names(func(r *Report) bool { return r.Response != nil && !r.Response.Fenced && r.Health().Applied > 0 })
 	for _, h := range c.histories(func(r *Report) bool { return r.fence().Yielded }) {
-		next := remedy.Do("%s. %s", emptyAdvice(h.names()), advice.StopFirst)
-		if c.master() == nil {
+		var next remedy.Step
+		switch {
+		case c.master() != nil:
+			next = remedy.Do("%s. %s", emptyAdvice(h.names()), advice.StopFirst)
+		case len(continuing) > 0:
 			next = remedy.Do("first give the other history a master, with %s on one of its nodes if it has "+
 				"lost its majority. Then %s", advice.Recover(), emptyAdvice(h.names()))
+		default: // these nodes may have the only copies that are left
+			next = remedy.Do("keep these files, and start a node that has the other history, because no running one does. "+
+				"Only if all of its disks are lost: %s", h.keep())
 		}
 		summary := h.String() + ". It has yielded to another history, because it has acknowledged no update since the two parted"
 		if len(h[0].Response.Ancestors) > 0 {

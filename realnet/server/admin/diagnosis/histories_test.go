@@ -2,6 +2,7 @@ package diagnosis
 
 import (
 	"encoding/binary"
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -174,9 +175,19 @@ func TestYieldedHistories_DoNotReplaceTheClusterThatServes(t *testing.T) {
 
 func TestYieldedHistories_AMajorityRequiresARecoveryFromTheNodeThatContinues(t *testing.T) {
 	c := after(3, stop(0, 9, 2), fence(0, yields), stop(1, 9, 2), fence(1, yields), joined(2, original))
+	c.Nodes[2].Health().Applied = 12
 	v := FromOutside(c.Nodes).Verdict()
 	requireCritical(t, v, "a majority has yielded to this history, so stop c and run arakoon cluster recover")
 	require.Regexp(t, "^first give the other history a master.* Then stop a and b", v.Findings[1].Next)
+}
+
+func TestYieldedHistories_AreKeptIfNoRunningNodeHasTheOtherOne(t *testing.T) {
+	for _, loss := range []event{down(2), joined(2, "")} {
+		c := after(3, stop(0, 9, 2), fence(0, yields), stop(1, 9, 2), fence(1, yields), loss)
+		text := fmt.Sprint(FromOutside(c.Nodes).Findings())
+		require.Regexp(t, "keep these files, and start a node .* Only if all of its disks are lost: .* recover a --yes", text)
+		require.NotContains(t, text, "start them with empty ones")
+	}
 }
 
 func TestAwaitedVoters_TheStepThatKeepsAllUpdatesComesFirst(t *testing.T) {
