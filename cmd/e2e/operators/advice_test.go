@@ -150,6 +150,12 @@ func (s *site) runCommand(st step, beginning string, extra ...string) bool {
 // recoverAsAdvised requires that a recovery keeps all that the survivor holds. It may give up other updates only if the
 // actions have created a second history, or have destroyed too many copies.
 func (s *site) recoverAsAdvised(st step, match []string) bool {
+	if len(s.named(match[1:])) == 0 {
+		// The last copy can be on a machine that was removed. The recovery makes it a member again.
+		for _, m := range s.filter(func(m *machine) bool { return m.usual.name == match[1] && s.ledger.hasHistory(m.usual.dir) }) {
+			m.member = true
+		}
+	}
 	survivor := s.named(match[1:])
 	if len(survivor) == 0 {
 		return false
