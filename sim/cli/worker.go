@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/signal"
 	"runtime"
+	"runtime/debug"
 	"slices"
 	"syscall"
 	"time"
@@ -105,6 +106,7 @@ func workerCommand() *cobra.Command {
 			// A signal to the process group must not look like a crash of the run. The parent stops its workers.
 			signal.Ignore(os.Interrupt, syscall.SIGTERM)
 			useOneCore()
+			debug.SetMemoryLimit(memoryLimit / 4 * 3) // so that garbage does not count towards the limit
 			watchMemory(memoryLimit, func() {
 				fmt.Fprintln(os.Stderr, tooLarge)
 				os.Exit(exitSafety)

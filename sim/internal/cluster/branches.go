@@ -69,6 +69,12 @@ func (w *World) addBranch(t, parent *Truth, shared core.Instance) {
 	t.origin = origin{Number: len(w.Truths), parent: parent, shared: shared, born: w.Now}
 	t.Submissions = parent.Submissions.Fork()
 	t.Orders = parent.Orders
+	// A long run can have a hundred branches, and would otherwise keep two copies of the data for each.
+	for _, old := range w.Truths {
+		if !slices.ContainsFunc(w.Nodes, func(n *Node) bool { return n.Truth == old }) {
+			old.Reference.Release()
+		}
+	}
 	w.Truths = append(w.Truths, t)
 	if w.branchOfDisk == nil {
 		w.branchOfDisk = map[core.Incarnation]*Truth{}

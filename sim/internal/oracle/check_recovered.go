@@ -54,6 +54,14 @@ func (r *Reference) Chain(i core.Instance) kvstore.Chain {
 	return r.chains[i]
 }
 
+// Release frees the stores. They are rebuilt if a later call needs them.
+func (r *Reference) Release() {
+	r.front = nil
+	r.back = nil
+	r.chains = nil
+	r.clocks = nil
+}
+
 // Clock returns the expected time of the log after instance i, which must be chosen.
 func (r *Reference) Clock(i core.Instance) core.LogClock {
 	r.Chain(i)
