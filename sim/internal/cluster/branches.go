@@ -156,7 +156,9 @@ func (n *Node) Position() core.Instance {
 func (n *Node) fits(t *Truth) bool {
 	if n.Truth != t && n.Ledger.Genesis == nil {
 		cluster := n.dataCluster()
-		return cluster.IsZero() || cluster == t.Log.Genesis.Cluster
+		// A node that has lost only its log may still have a store with values of its own branch.
+		differs := !cluster.IsZero() && n.Truth.SameCluster(t) && n.Position() > n.Truth.SharedWith(t)
+		return !differs && (cluster.IsZero() || cluster == t.Log.Genesis.Cluster)
 	}
 	return n.Truth == t || n.Truth.SameCluster(t) && n.Position() <= n.Truth.SharedWith(t)
 }
