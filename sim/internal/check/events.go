@@ -67,6 +67,7 @@ func (c *Checker) Ended() {
 // Started implements cluster.ProcessObserver.
 func (c *Checker) Started(of *cluster.Node) {
 	n := c.node(of)
+	c.noteAddress(of)
 	n.checkOwnDisk()
 	commit := n.checkRestart()
 	n.reads.recoveredCommit = commit

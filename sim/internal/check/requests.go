@@ -48,12 +48,18 @@ func (c *Checker) checkMemberships() {
 			w.Report(checkRefusals(&step, w.Nemesis.Attempts))
 		}
 		for _, n := range c.nodes {
-			advertised := &c.requests.advertised[n.Seat]
-			*advertised = slices.Compact(append(*advertised, w.Opts.Address(n.Seat, n.OwnMoves())))
-			w.Report(c.requests.updates[n.Seat].check(&step, n.Name(), *advertised, w.Nemesis.Attempts))
+			c.noteAddress(n.Node)
+			w.Report(c.requests.updates[n.Seat].check(&step, n.Name(), c.requests.advertised[n.Seat], w.Nemesis.Attempts))
 			w.Report(n.checkNotRecorded(&step))
 		}
 	}
+}
+
+// noteAddress records the current address of a node's machine. It is also called at each start, because a report from
+// an address can still arrive after the machine has left it.
+func (c *Checker) noteAddress(n *cluster.Node) {
+	advertised := &c.requests.advertised[n.Seat]
+	*advertised = slices.Compact(append(*advertised, c.w.Opts.Address(n.Seat, n.OwnMoves())))
 }
 
 // checkRefusals checks that a step is not the effect of a refused request. Another request with the same effect
