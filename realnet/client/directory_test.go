@@ -157,6 +157,18 @@ func TestMembers_AStoppingNodeIsAskedAgain(t *testing.T) {
 	require.ErrorContains(t, err, "the node is stopping")
 }
 
+// If this refusal were lost, the first update on the connection would have an unknown outcome.
+func TestMembers_ARefusalThatArrivesWithTheMembershipIsNotLost(t *testing.T) {
+	c := newCluster(t, "a")
+	f := c.nodes[0]
+	c.set(func() {
+		f.members = membership(1, f)
+		f.dismisses = true
+	})
+	_, err := c.client(noPolls).directory.named("a").open(testContext(t), thisNode)
+	require.ErrorContains(t, err, "the node is stopping")
+}
+
 func TestMembers_BadResponsesAreRefused(t *testing.T) {
 	for _, text := range []string{"", "[]", `{"members":[` + strings.Repeat("{},", maxMembers) + "{}]}", strings.Repeat(" ", maxMembersBytes) + "{}"} {
 		_, err := decodeMembers([]byte(text))

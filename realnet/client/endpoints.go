@@ -383,7 +383,13 @@ func (c *Client) readMembers(ctx context.Context, nc net.Conn, request []byte, r
 	// Errors from setting the deadline and from the write also make the read fail.
 	_ = nc.SetDeadline(time.Now().Add(c.cfg.StallTimeout))
 	_, _ = nc.Write(request)
-	cluster, reply, err := read(bufio.NewReader(nc))
+	r := bufio.NewReader(nc)
+	cluster, reply, err := read(r)
+	// A node that stops or evicts the connection refuses the next request in advance. If that refusal were discarded
+	// with the buffer, the next update would see only a closed connection, and its outcome would be unknown.
+	if err == nil && reply.Err == nil && r.Buffered() > 0 {
+		_, reply, err = readMembersReply(r)
+	}
 	_ = nc.SetDeadline(time.Time{})
 	switch mistake := TLSMistake(reply.Err, err); {
 	case mistake != nil:

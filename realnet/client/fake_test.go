@@ -52,6 +52,7 @@ type fake struct {
 	asked      int    // number of membership requests
 	id         string // the cluster ID, if it is not "ricky"
 	stops      bool   // the node refuses membership requests, as it does while it stops
+	dismisses  bool   // the node starts to stop right after it has reported the membership
 	hidesID    bool   // the node does not serve identification requests
 	leaderless bool   // the node reports no master
 	// frozen makes the node stop responding without closing its connections. unreachable also
@@ -302,6 +303,9 @@ func (f *fake) respond(r wire.Request) (b []byte, closes bool) {
 		return wire.AppendOption(wire.AppendOK(nil), o), false
 	case r.Op == wire.OpUserHook && f.stops:
 		return fail(command.CodeNotMaster, "the node is stopping")
+	case r.Op == wire.OpUserHook && f.dismisses:
+		b = wire.AppendString(wire.AppendOK(nil), f.encodeMembers())
+		return wire.AppendError(b, command.CodeNotMaster, "the node is stopping"), true
 	case r.Op == wire.OpUserHook:
 		if f.asked++; f.members == nil {
 			return fail(command.CodeUserHookNotFound, r.Name)
