@@ -49,6 +49,13 @@ func newMachines(t *testing.T) *machines {
 	for i := range here {
 		page[i^1] = here[i]
 	}
+	// A real port such as 40003 begins like a port of the documents, and must stay as it is. Earlier pairs have priority.
+	for i := range ports {
+		for digit := range 10 {
+			longer := fmt.Sprintf(":%d%d", 4000+10*i, digit)
+			here = append([]string{longer, longer}, here...)
+		}
+	}
 	m := &machines{t: t, dir: dir, here: strings.NewReplacer(here...), page: strings.NewReplacer(page...), servers: map[string]*exec.Cmd{}, exports: map[string]string{}, services: map[string]string{},
 		nodes: map[string]string{}}
 	t.Cleanup(func() {
@@ -328,4 +335,10 @@ func (m *machines) powerOff(machine string) {
 	delete(m.servers, machine)
 	_ = cmd.Process.Kill() // it may have ended
 	require.EqualError(m.t, cmd.Wait(), "signal: killed", "the node on %s ended by itself", machine)
+}
+
+func TestMachines_KeepARealPortThatBeginsLikeOneOfTheDocuments(t *testing.T) {
+	m := newMachines(t)
+	require.Equal(t, "127.0.0.1:40003", m.here.Replace("127.0.0.1:40003"))
+	require.NotEqual(t, "127.0.0.1:4000", m.here.Replace("127.0.0.1:4000"))
 }
