@@ -109,7 +109,7 @@ func TestAFailureIsMinimizedToTheSameFailure(t *testing.T) {
 			t.Run(name, func(t *testing.T) {
 				if os.Getenv(failsVariable) != "" {
 					host.BusyLimit = 200 * time.Millisecond
-					require.NoError(t, flag.Set("simtest.minimize", "1m"))
+					require.NoError(t, flag.Set("simtest.minimize", "8m")) // this is real time, and a busy machine has needed over a minute
 				}
 				report := failure(t, Config{Without: AllFaults &^ Connections}, func(t *testing.T, c *Cluster) {
 					k := c.Client()
