@@ -52,11 +52,14 @@ const waitsSection = "Where etcd serves and Arakoon waits"
 
 var wipes = []string{"wipe", "wipe-member", "lose"}
 
+// tooFewVotes matches the output of arakoon status if the cluster waits for a majority, and for nothing else.
+var tooFewVotes = regexp.MustCompile(`There is no master: \d of \d voters can vote`)
+
 var differences = []difference{
 	{
 		reason:  "a new disk votes only after a majority has admitted it, whereas etcd lets it vote with what it has forgotten",
 		section: waitsSection, after: append(wipes, "roll-back"), lostVotes: true,
-		sign: regexp.MustCompile(`There is no master: \d of \d voters can vote`),
+		sign: tooFewVotes,
 	},
 	{
 		reason:  "an empty first member that could not be called has created a cluster, and the others have no majority without it",
@@ -101,7 +104,7 @@ var differences = []difference{
 }
 
 // refusedByEtcd is the reason if the two clusters cannot be compared with respect to a machine. That is the removed one, or
-// any other if the actions have left no majority without it. See waitsSection.
+// any other if the actions have left no majority without it, and arakoon status reports that. See waitsSection.
 const refusedByEtcd = "etcd has refused to remove a member, because another one was unhealthy, and Arakoon has not"
 
 // unhealthy matches the errors with which etcd's --strict-reconfig-check refuses a change.
@@ -114,10 +117,13 @@ const (
 	keptName    = "a member keeps the name under which it has joined, whereas etcd accepts another one at each start"
 )
 
+// leftTheCluster matches the last line in the log of a node that has learned of its removal, and exits for that reason.
+var leftTheCluster = regexp.MustCompile(`"msg":"node stopped"|was removed from the cluster`)
+
 // whyBarred returns one of those reasons, or "". The argument log is the last line of the member's log.
 func whyBarred(m *machine, d *disk, log string) string {
 	switch {
-	case d.removed:
+	case d.removed && leftTheCluster.MatchString(log):
 		return removedDisk
 	case d.accidental:
 		return ownCluster
@@ -129,9 +135,10 @@ func whyBarred(m *machine, d *disk, log string) string {
 
 // explain returns the reason why a machine serves only with etcd, or "" if that is a fault.
 func (v *verdict) explain(machine string) string {
+	lacksMajority := v.ours.LostVotes && tooFewVotes.MatchString(v.ours.Status)
 	for i, a := range v.sequence.actions {
 		differs := a.verb == "remove" && unhealthy.MatchString(v.etcd.Failed[i]) && v.ours.Failed[i] == ""
-		if differs && (a.machines[0] == machine || v.ours.LostVotes) {
+		if differs && (a.machines[0] == machine || lacksMajority) {
 			return refusedByEtcd
 		}
 	}
@@ -220,8 +227,10 @@ func TestTheLedgerExcusesALossOnlyForItsReasons(t *testing.T) {
 	}
 }
 
+const noMajority = "There is no master: 1 of 3 voters can vote"
+
 func TestADifferenceNeedsItsActionAndItsSign(t *testing.T) {
-	const noMajority = "There is no master: 1 of 3 voters can vote"
+	const accident = "a reports an incident: called by other cluster"
 	for _, c := range []struct {
 		actions  string
 		ours     outcome
@@ -232,6 +241,9 @@ func TestADifferenceNeedsItsActionAndItsSign(t *testing.T) {
 		{"kill a; kill b", outcome{Status: noMajority, LostVotes: true}, false},
 		{"wipe a; wipe b", outcome{Status: "The cluster is degraded", LostVotes: true}, false},
 		{"wipe a", outcome{Status: "conflicting histories"}, false},
+		{"wipe a; wipe b", outcome{Status: accident, LostVotes: true}, true},
+		{"wipe a", outcome{Status: accident}, false},
+		{"kill a; kill b", outcome{Status: accident, LostVotes: true}, false},
 	} {
 		v := verdict{sequence: sequence{actions: actions(c.actions)}, ours: c.ours}
 		require.Equal(t, c.accepted, v.explain("a") != "", c.actions)
@@ -249,21 +261,27 @@ func TestOnlyEtcdsCheckOfHealthExcusesARemovedMember(t *testing.T) {
 	require.Empty(t, explain("b", map[int]string{1: "context deadline exceeded"}, nil))
 	require.Empty(t, explain("b", map[int]string{1: refusal}, map[int]string{1: "no quorum"}))
 
-	v := verdict{sequence: sequence{actions: actions("remove b; wipe c")}, ours: outcome{LostVotes: true}}
+	v := verdict{sequence: sequence{actions: actions("remove b; kill c")}, ours: outcome{Status: noMajority, LostVotes: true}}
 	require.Empty(t, v.explain("c"))
 	v.etcd.Failed = map[int]string{0: refusal}
 	require.Equal(t, refusedByEtcd, v.explain("c"))
+	v.ours = outcome{Status: "The cluster is degraded", LostVotes: true}
+	require.Empty(t, v.explain("c"), "the cluster waits for something else")
+	v.ours = outcome{Status: noMajority}
+	require.Empty(t, v.explain("c"), "a majority should be able to vote")
 }
 
 func TestADirectoryIsBarredOnlyForItsReasons(t *testing.T) {
 	l := ledgerWithUpdate("a", "b")
 	l.noteRemoval("a")
 	l.noteRemoval("c")
-	require.Equal(t, removedDisk, whyBarred(&machine{}, l.state("a"), ""))
-	require.Empty(t, whyBarred(&machine{}, l.state("b"), ""), "it was not removed")
-	require.Empty(t, whyBarred(&machine{}, l.state("c"), ""), "it was empty")
+	const stopped = `{"level":"info","msg":"node stopped"}`
+	require.Equal(t, removedDisk, whyBarred(&machine{}, l.state("a"), stopped))
+	require.Empty(t, whyBarred(&machine{}, l.state("a"), "exit status 2"), "it has crashed")
+	require.Empty(t, whyBarred(&machine{}, l.state("b"), stopped), "it was not removed")
+	require.Empty(t, whyBarred(&machine{}, l.state("c"), stopped), "it was empty")
 	l.replace("a", &disk{})
-	require.Empty(t, whyBarred(&machine{}, l.state("a"), ""), "it was emptied")
+	require.Empty(t, whyBarred(&machine{}, l.state("a"), stopped), "it was emptied")
 
 	l.noteUnreachable("a")
 	require.Empty(t, whyBarred(&machine{}, l.state("a"), ""), "it has created no cluster")

@@ -147,6 +147,7 @@ func (s *site) describeEnd(serving []*machine) {
 			o.Losses = append(o.Losses, s.ledger.losses(m.started.dir)...)
 		case !m.learner:
 			o.Idle[m.id] = s.lastLine(m)
+			s.logf("%s does not serve: %s", m.id, o.Idle[m.id])
 			o.Barred[m.id] = whyBarred(m, s.ledger.state(m.usual.dir), o.Idle[m.id])
 		}
 	}
