@@ -82,15 +82,19 @@ func (m *member) log() string {
 	return string(text)
 }
 
-// waitLog waits until the log of the running process contains text.
+// waitLog waits until the log of the most recent process contains text.
 func (m *member) waitLog(text string) {
 	m.t.Helper()
-	require.NoError(m.t, m.process.Poll(m.t.Context(), timeout, func() error {
+	err := m.process.Poll(m.t.Context(), timeout, func() error {
 		if log := m.log(); !strings.Contains(log, text) {
 			return errors.New(log)
 		}
 		return nil
-	}))
+	})
+	// The process may have written the text and exited between two polls.
+	if !strings.Contains(m.log(), text) {
+		require.NoError(m.t, err)
+	}
 }
 
 func (m *member) waitReady() {
