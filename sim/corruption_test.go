@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -96,6 +97,19 @@ func TestImpactOfCorruption(t *testing.T) {
 		require.Equal(t, c.want.Undetectable, h.Undetectable, name)
 		require.Equal(t, c.want.Exemption, h.Exemption, name)
 	}
+}
+
+// A start ignores the record of a repair if it finds new damage before it, even in a batch without records.
+func TestImpactOfCorruptionBeforeTheRecordOfARepair(t *testing.T) {
+	s := settled(t)
+	n := s.Nodes[0]
+	path, list := batches(n)
+	k := slices.IndexFunc(list, func(p oracle.Extent) bool { return p.Number > 0 && len(p.Entries) == 0 && !p.Other })
+	flip := cluster.Corruption{Path: path, Off: list[k].Off + 9, Size: 1}
+	list[k-1].Healed = true
+	require.Equal(t, cluster.NotExempt, n.AssessImpact(&flip).Exemption)
+	list[k+1].Healed = true
+	require.Equal(t, cluster.ExemptLostRecords, n.AssessImpact(&flip).Exemption)
 }
 
 // One of three nodes may be lost, unless it has the only copy of an entry. Two nodes may not be

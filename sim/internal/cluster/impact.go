@@ -150,10 +150,22 @@ func (n *Node) batchIsExpendable(segment uint64, k int, h *Impact) bool {
 	}
 	isLast := k+1 == len(s.List)
 	h.unidentified = h.unidentified || isLast
-	if p.Other || p.MaxInstance() > n.expendableThrough() || isLast {
+	if p.Other || p.MaxInstance() > n.expendableThrough() || isLast || n.repairEndsAfter(segment, k) {
 		return false
 	}
 	return n.intact(segment, &s.List[k+1]) && n.intact(segment, &s.List[k-1])
+}
+
+// repairEndsAfter reports whether the record of a repair follows batch k of a segment. New damage before that record
+// invalidates it, so the next start reports the earlier loss again (see addDamage in core/tlog).
+func (n *Node) repairEndsAfter(segment uint64, k int) bool {
+	isHealed := func(p oracle.Extent) bool { return p.Healed }
+	for later := segment + 1; n.Ledger.Extents[later] != nil; later++ {
+		if slices.ContainsFunc(n.Ledger.Extents[later].List, isHealed) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(n.Ledger.Extents[segment].List[k+1:], isHealed)
 }
 
 // expendableThrough returns the last instance whose log entry the node can lose without

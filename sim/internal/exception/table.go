@@ -52,6 +52,13 @@ var (
 		Period: "Instances that both checkpoints covered when a corrupt log started a new segment.",
 		Reason: "The rewrite of the log omits these entries even if they were still queued. They are durable in the store.",
 	})
+	SupersededVote = define(Exception{
+		Name:   "superseded-vote",
+		Checks: []string{"durable-before-send"},
+		Rule:   "A promise reports every durable vote above its commit index, as intact or as lost.",
+		Period: "A log that was once corrupt, after it has committed the barrier of a higher ballot in the epoch of the vote.",
+		Reason: "The node does not know the extent of a lost batch. The barrier shows that no vote in that batch can choose a value any more.",
+	})
 	LossyRestart = define(Exception{
 		Name:   "lossy-restart",
 		Checks: []string{"spec-step"},

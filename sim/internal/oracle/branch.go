@@ -51,6 +51,7 @@ func (g *ChosenLog) Fork(ledgers []*Ledger, changed ChangeHook) *ChosenLog {
 	g.Override = nil
 	f := g.restarted()
 	f.elected = g.elected
+	f.inherited = g.inherited
 	f.ballots = maps.Clone(g.ballots)
 	for i := core.Instance(1); i < core.Instance(len(g.Slots)); i++ {
 		from := &g.Slots[i]

@@ -173,4 +173,13 @@ var recoveryKeepsCases = []Case{
 		g.NoteElected(Ballot(7, 1))
 		return g.CheckRecoveryPoint(recoveryAfter(1), 1, Ballot(Pick(flawed, uint64(6), 7), 4))
 	}},
+	{Flaw: "a cluster that is recovered twice repeats a term of the original one", Run: func(flawed bool) *Violation {
+		g, _, _ := forked()
+		g.NoteElected(Ballot(7, 1))
+		first := recoveryAfter(1)
+		first.Setting.Members.Voters = []core.Member{{ID: 1, Name: "n0", Founder: true}}
+		forming := g.Recovered([]core.Value{Set("a")}, first)
+		forming.NoteElected(Ballot(9, 1))
+		return forming.CheckRecoveryPoint(recoveryAfter(1), 1, Ballot(Pick(flawed, uint64(6), 7), 4))
+	}},
 }

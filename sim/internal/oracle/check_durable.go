@@ -125,11 +125,23 @@ func (x *DurableBeforeSend) promise(l *Ledger, m *core.Promise, env *core.Envelo
 		for k < len(m.Entries) && m.Entries[k].Instance < i {
 			k++
 		}
-		if k == len(m.Entries) || m.Entries[k].Instance != i || m.Entries[k].Ballot.Less(top.Ballot) {
+		omitted := k == len(m.Entries) || m.Entries[k].Instance != i || m.Entries[k].Ballot.Less(top.Ballot)
+		if omitted && !x.log.Exceptions.Waive(exception.SupersededVote, l.EverDamaged && x.log.supersedes(m.Commit, i, top.Ballot)) {
 			return Violated("durable-before-send", "n%d sent %s, which omits its durable vote for instance %d in ballot %v", l.seat, Describe(m), i, top.Ballot)
 		}
 	}
 	return nil
+}
+
+// supersedes reports whether the instances through commit include a barrier that rules out a vote for the later
+// instance i in ballot b. See core.Node.onBarrier.
+func (g *ChosenLog) supersedes(commit, i core.Instance, b core.Ballot) bool {
+	for j := max(g.Configuration(i).From, 1); j <= min(commit, g.Prefix); j++ {
+		if barrier, ok := g.Value(j).Barrier(); ok && b.Less(barrier) {
+			return true
+		}
+	}
+	return false
 }
 
 // reportsLost reports whether the promise admits that a vote for instance i in ballot b may be lost.

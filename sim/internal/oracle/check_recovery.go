@@ -6,16 +6,26 @@ import "github.com/openvstorage/arakoon-go/core"
 // from g. kept is the number of instances that the survivors' logs hold, and promised is the
 // survivor's new promise. The caller compares the contents of the store.
 func (g *ChosenLog) CheckRecoveryPoint(r RecoveryPoint, kept int, promised core.Ballot) *Violation {
+	term := g.visibleBallot().Round
 	switch revision := NewMVCC(g).Newest().Revision(); {
 	case r.Genesis.Start != core.Instance(kept):
 		return Violated("recovery-keeps", "the recovered cluster starts after instance %d, but the survivors hold %d instances", r.Genesis.Start, kept)
 	case r.Revision != 0 && r.Revision <= revision:
 		return Violated("recovery-keeps", "the recovered cluster continues at revision %d, but the old one has reached revision %d", r.Revision, revision)
-	case promised.Round < g.elected.Round: // the first master of the new cluster uses a round above the promise
-		return Violated("recovery-keeps", "the recovered cluster continues in term %d, but the old one has elected a master in term %d", promised.Round, g.elected.Round)
+	case promised.Round < term: // the first master of the new cluster uses a round above the promise
+		return Violated("recovery-keeps", "the recovered cluster continues in term %d, but the old one has elected a master in term %d", promised.Round, term)
 	default:
 		return nil
 	}
+}
+
+// visibleBallot returns the highest ballot in which a master may have served clients. A cluster that is forming has
+// served none, so its successor may repeat its terms. That happens if both are recovered within a tenth of a second.
+func (g *ChosenLog) visibleBallot() core.Ballot {
+	if g.Forming() {
+		return g.inherited
+	}
+	return g.elected
 }
 
 // CheckReplaced implements the stays-fenced check for an action of a node that has learned that its

@@ -45,7 +45,9 @@ type ChosenLog struct {
 	// ballots maps each ballot to the first instance of the configuration in which it is used.
 	ballots map[core.Ballot]core.Instance
 	elected core.Ballot // highest ballot in which a master was elected
-	fence   model.Fence // fence after Prefix
+	// inherited is the highest ballot that the clients of the earlier clusters may have seen, if this one was recovered.
+	inherited core.Ballot
+	fence     model.Fence // fence after Prefix
 }
 
 // Slot holds the durable votes for one instance and the chosen value, if any.

@@ -106,6 +106,15 @@ var exceptionCases = []ExceptionCase{
 		accepted := &core.Accepted{B: Ballot(2, 1), Through: Pick[core.Instance](within, 5, 6)}
 		return FirstOf(found, x.Sent(From(1, accepted))), x.log.Exceptions
 	}},
+	{exception.SupersededVote, "the log was never corrupt", "omits its durable vote", func(within bool) (*Violation, exception.Uses) {
+		return omitVote(Ballot(1, 1), 1, within)
+	}},
+	{exception.SupersededVote, "the vote has the ballot of the barrier", "omits its durable vote", func(within bool) (*Violation, exception.Uses) {
+		return omitVote(Pick(within, Ballot(1, 1), Ballot(2, 1)), 1, true)
+	}},
+	{exception.SupersededVote, "the node has not committed the barrier", "omits its durable vote", func(within bool) (*Violation, exception.Uses) {
+		return omitVote(Ballot(1, 1), Pick[core.Instance](within, 1, 0), true)
+	}},
 	{exception.RolledBackDisk, "the node votes again", "must not vote", func(within bool) (*Violation, exception.Uses) {
 		x, found := voted()
 		x.ledgers[1].RolledBack = true
@@ -113,6 +122,16 @@ var exceptionCases = []ExceptionCase{
 		return FirstOf(found, x.CheckAcknowledged(1, 2, core.Acknowledged{B: held.B, Through: 6}, held),
 			x.Sent(From(1, &core.Accepted{B: held.B, Commit: 4, Through: Pick[core.Instance](within, 4, 5)}))), x.log.Exceptions
 	}},
+}
+
+// omitVote checks a promise that omits a vote for instance 3 in ballot b. Instance 1 holds the barrier of ballot 2.1.
+func omitVote(b core.Ballot, commit core.Instance, damaged bool) (*Violation, exception.Uses) {
+	g := ChosenValues(core.BarrierValue(Ballot(2, 1), 0))
+	ledgers := TestLedgers(g)
+	found := ledgers[2].Add(&Batch{Hard: Promise(Ballot(3, 1)), Records: []core.Record{Entry(3, b, "lost")}}, g)
+	ledgers[2].EverDamaged = damaged
+	promise := &core.Promise{B: Ballot(3, 1), From: commit + 1, Commit: commit}
+	return FirstOf(found, NewDurableBeforeSend(ledgers, g).Sent(From(2, promise))), g.Exceptions
 }
 
 func TestLossyRestart_AllowsOnlyTheBallotsOfEntriesThatAreCommittedAgain(t *testing.T) {

@@ -15,6 +15,8 @@ type Extent struct {
 	// Genesis is true if the batch contains the cluster's bootstrap record. The only other copies
 	// of that record are in later segments.
 	Genesis bool
+	// Healed is true if the batch records the end of a repair (core.RecordHealed).
+	Healed bool
 	// Lost is true if the range was already corrupt when the segment was compressed.
 	Lost bool
 }
@@ -57,6 +59,7 @@ func (l *Ledger) addExtent(b *Batch) {
 		} else {
 			p.Other = true
 			p.Genesis = p.Genesis || r.Kind == core.RecordGenesis
+			p.Healed = p.Healed || endsRepair(r)
 		}
 	}
 	if k := len(s.List) - 1; k >= 0 && s.List[k].Off+s.List[k].Size <= p.Off {

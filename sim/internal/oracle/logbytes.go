@@ -137,6 +137,9 @@ const (
 	conflictID = 1<<32 - 1 // two histories exist. The IDs in between mean that its cluster was recovered.
 )
 
+// endsRepair reports whether r is the stored form of a core.RecordHealed.
+func endsRepair(r *core.Record) bool { return r.Kind == firstNotice+1 && r.Ballot.Member == 2 }
+
 // voidedID returns the member ID that r voids, if r is the stored form of a core.RecordForgotten.
 func voidedID(r *core.Record) (id uint64, ok bool) {
 	if r.Kind != firstNotice+1 || r.Ballot.Member != 1 {

@@ -47,6 +47,7 @@ func (g *ChosenLog) Salvage(ledgers []*Ledger) (values []core.Value) {
 func (g *ChosenLog) Recovered(values []core.Value, r RecoveryPoint) *ChosenLog {
 	f := g.restarted()
 	f.recoveries = append(f.recoveries, r)
+	f.inherited = g.visibleBallot()
 	for k, v := range values {
 		i := core.Instance(k + 1)
 		f.Note(i, DigestOf(v), v)
