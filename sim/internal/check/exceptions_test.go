@@ -250,6 +250,16 @@ func TestExceptions_HaveCases(t *testing.T) {
 	}
 }
 
+// expireDuringCatchUp runs a probe after the deadline for recovery. The argument backlog applies to the previous probe.
+func expireDuringCatchUp(m *node, segment int, backlog core.Instance) *oracle.Violation {
+	l := m.checker.liveness
+	l.W.Opts.Segment = segment
+	l.backlog = backlog
+	l.Deadline = l.W.Now - 1
+	l.Probe()
+	return nil
+}
+
 // onStage returns a case whose histories start with the master of a new cluster.
 func onStage(e *exception.Exception, limit, message string, nodes int,
 	run func(s *stage.Stage, m *node, within bool) *oracle.Violation) oracle.ExceptionCase {
@@ -378,6 +388,14 @@ var exceptionCases = []oracle.ExceptionCase{
 			s.Crash(n)
 			s.RunUntil(s.Now + 2*recoveryTime(s.World))
 			return nil
+		}),
+	onStage(exception.TinyFetches, "the segments are larger", "did not recover", 1,
+		func(_ *stage.Stage, m *node, within bool) *oracle.Violation {
+			return expireDuringCatchUp(m, oracle.Pick(within, tinySegment, 2*tinySegment), 100)
+		}),
+	onStage(exception.TinyFetches, "the backlog does not shrink", "did not recover", 1,
+		func(_ *stage.Stage, m *node, within bool) *oracle.Violation {
+			return expireDuringCatchUp(m, tinySegment, oracle.Pick[core.Instance](within, 100, 0))
 		}),
 	onStage(exception.OverBudget, "a lagging node reports no reason", "should report why", 1,
 		func(s *stage.Stage, m *node, within bool) *oracle.Violation {

@@ -31,7 +31,8 @@ type liveness struct {
 	lossyCampaigns uint64           // election campaigns of nodes that need a repair
 	quiescence     quiescence
 	archive        archiveCatchUp
-	sizesDue       int64 // time by which the nodes must have measured their data, or 0 if none was awaited
+	sizesDue       int64         // time by which the nodes must have measured their data, or 0 if none was awaited
+	backlog        core.Instance // chosen entries that the running nodes had not applied at the last probe, in total
 
 	changedAt core.Instance // instance of the latest change of membership or protocol version
 	changes   int           // changes of membership or protocol version since the last fault
@@ -150,6 +151,7 @@ func (l *liveness) Probe() {
 		l.W.ScheduleProbe()
 		return
 	}
+	l.noteBacklog()
 	if w.Now > l.Deadline || l.awaitsOnlyAnOperator() {
 		l.expired(missing, stalled)
 		return
@@ -157,6 +159,25 @@ func (l *liveness) Probe() {
 	w.Assist()
 	l.submitMarker()
 	l.W.ScheduleProbe()
+}
+
+// tinySegment is the size in bytes up to which a log segment limits a fetch to about one entry.
+const tinySegment = 1 << 10
+
+// noteBacklog renews an expired deadline if only the size of the log segments keeps the nodes from catching up in time.
+func (l *liveness) noteBacklog() {
+	w := l.W
+	previous := l.backlog
+	l.backlog = 0
+	for _, n := range l.required() {
+		if n.IsRunning() {
+			l.backlog += w.Truth.Log.Prefix - min(n.Machine.Applied(), w.Truth.Log.Prefix)
+		}
+	}
+	tiny := w.Opts.Segment > 0 && w.Opts.Segment <= tinySegment
+	if w.Now > l.Deadline && w.Exceptions.Waive(exception.TinyFetches, tiny && l.backlog < previous) {
+		l.Deadline = w.Now + recoveryTime(w)
+	}
 }
 
 // recordRecovery adds the time since the last fault to the results of the run, once for each recovery.

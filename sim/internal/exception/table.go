@@ -207,6 +207,13 @@ var (
 		Period: "While a node that stays faulty is master, campaigns or sends a snapshot.",
 		Reason: "A master that reaches a quorum cannot be replaced, even if it cannot reach every node.",
 	})
+	TinyFetches = define(Exception{
+		Name:   "tiny-fetches",
+		Checks: []string{"liveness"},
+		Rule:   "The cluster recovers within 100 lease periods. The deadline is renewed instead.",
+		Period: "A run with log segments of at most 1 KiB, if the backlog of the nodes is still shrinking at the deadline.",
+		Reason: "A fetch returns an eighth of a segment, so each entry takes a round trip, and thousands of them take minutes.",
+	})
 	BusyQueue = define(Exception{
 		Name:   "busy-queue",
 		Checks: []string{"response-in-time"},
