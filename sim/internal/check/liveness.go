@@ -141,7 +141,7 @@ func (l *liveness) Probe() {
 		missing = "an abandoned client lease has not expired"
 	}
 	if converged && missing == "" {
-		if l.awaitsArchive() || l.awaitsSizes() {
+		if l.awaitsArchive() || l.awaitsSizes() || l.awaitsAdminRequest() {
 			l.W.ScheduleProbe()
 			return
 		}
@@ -159,6 +159,13 @@ func (l *liveness) Probe() {
 	w.Assist()
 	l.submitMarker()
 	l.W.ScheduleProbe()
+}
+
+// awaitsAdminRequest reports whether the cluster is not idle yet, because an admin request keeps reporting progress.
+// A collapse removes one file at a time, and a long run leaves hundreds of them. The number of its reports is finite.
+func (l *liveness) awaitsAdminRequest() bool {
+	advances := func(r *cluster.Request) bool { return r.ProgressAt > 0 && l.W.Now < r.ProgressAt+longestPeriod(l.W) }
+	return slices.ContainsFunc(l.required(), func(n *node) bool { return slices.ContainsFunc(n.Waiting, advances) })
 }
 
 // tinySegment is the size in bytes up to which a log segment limits a fetch to about one entry.

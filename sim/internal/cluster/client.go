@@ -52,6 +52,8 @@ type Request struct {
 	Node    uint8
 	Sent    int64 // simulated time at which the request was sent
 	Taken   int64 // simulated time at which a process accepted the request
+	// ProgressAt is the simulated time of the last progress report of an admin request, or 0.
+	ProgressAt int64
 
 	ended    bool // the client is no longer waiting for a response
 	Outcome  outcome
@@ -461,7 +463,8 @@ func (n *Node) HandleResponse(a *replica.Response) {
 		return
 	}
 	if a.Progress != nil {
-		return // only a progress report, the final response follows
+		r.ProgressAt = n.W.Now
+		return // the final response follows
 	}
 	n.removeWaiting(r)
 	if a.Err != nil {
