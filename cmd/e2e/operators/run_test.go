@@ -53,12 +53,11 @@ func (s *site) run(seq sequence) outcome {
 
 	s.logf("repair the network, and start all members with their usual flags")
 	_ = s.heal()
-	for _, m := range s.wanted() {
-		if m.started != m.usual && !m.started.forced {
-			s.kill(m)
-		}
+	serving := s.settleWithUsualFlags()
+	if s.findsMoreMembers(serving) {
+		serving = s.settleWithUsualFlags()
 	}
-	s.describeEnd(s.settle(finalDeadline))
+	s.describeEnd(serving)
 	if s.Arakoon != "" && len(s.outcome.Serving) == 0 {
 		s.followAdvice()
 	}
@@ -69,6 +68,30 @@ func (s *site) run(seq sequence) outcome {
 	s.outcome.Breaches = s.ledger.breaches
 	s.outcome.Excluded = slices.Sorted(maps.Keys(s.ledger.excluded))
 	return s.outcome
+}
+
+// settleWithUsualFlags is like settle, but first stops the members that run with other flags.
+func (s *site) settleWithUsualFlags() []*machine {
+	for _, m := range s.wanted() {
+		if m.started != m.usual && !m.started.forced {
+			s.kill(m)
+		}
+	}
+	return s.settle(finalDeadline)
+}
+
+// findsMoreMembers reads the members from a serving machine, and reports whether one of them was not expected. A change
+// that has timed out may have taken effect since, and a rollback may have undone a removal.
+func (s *site) findsMoreMembers(serving []*machine) bool {
+	if len(serving) == 0 {
+		return false
+	}
+	expected := s.wanted()
+	_ = serving[0].client.call(s.t.Context(), func(ctx context.Context) error { // an error leaves the members unchanged
+		_, err := s.readMembers(ctx, serving[0].client)
+		return err
+	})
+	return slices.ContainsFunc(s.wanted(), func(m *machine) bool { return !slices.Contains(expected, m) })
 }
 
 // maxRestarts is how often a member that exits is started again at the end, as its supervisor would do.
@@ -132,13 +155,6 @@ func (s *site) describeEnd(serving []*machine) {
 	o := &s.outcome
 	o.Idle = map[string]string{}
 	o.Barred = map[string]string{}
-	if len(serving) > 0 {
-		// A change of the members that has timed out may have taken effect since.
-		_ = serving[0].client.call(s.t.Context(), func(ctx context.Context) error {
-			_, err := s.readMembers(ctx, serving[0].client)
-			return err
-		})
-	}
 	s.awaitService(actionDeadline, serving) // so that each of them reads once more
 	for _, m := range s.wanted() {
 		switch {
