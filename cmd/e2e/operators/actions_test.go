@@ -316,9 +316,19 @@ func (s *site) update(machines ...*machine) error {
 		}
 		if _, err = cluster.MemberUpdate(ctx, &pb.MemberUpdateRequest{ID: entry.ID, PeerURLs: []string{s.url(m, port)}}); err == nil {
 			m.usual.port = port
+			s.updateNewMembers()
 		}
 		return err
 	})
+}
+
+// updateNewMembers gives the current peer URLs to the members that have yet to join. The others keep their outdated flags.
+func (s *site) updateNewMembers() {
+	for _, m := range s.members() {
+		if m.unseen && !s.ledger.hasHistory(m.usual.dir) {
+			m.usual.others = s.othersOf(m, s.members())
+		}
+	}
 }
 
 func (s *site) impostor(m ...*machine) error {

@@ -46,6 +46,8 @@ type difference struct {
 	sign *regexp.Regexp
 	// lostVotes requires that the actions have left no majority that can vote.
 	lostVotes bool
+	// The field exclusion, if set, requires that the ledger has accepted a loss for that reason.
+	exclusion string
 }
 
 const waitsSection = "Where etcd serves and Arakoon waits"
@@ -70,6 +72,16 @@ var differences = []difference{
 		reason:  "a cluster whose disks are all lost is created again only by all of its initial members",
 		section: waitsSection, after: wipes, lostVotes: true,
 		sign: regexp.MustCompile(`the cluster has not been bootstrapped`),
+	},
+	{
+		reason:  "an image from before the cluster was created again belongs to another cluster, whereas etcd gives both the same ID",
+		section: waitsSection, after: []string{"roll-back"}, exclusion: majorityDestroyed,
+		sign: regexp.MustCompile(`belong to different clusters, and each may hold data`),
+	},
+	{
+		reason:  "a node whose flags share no address with its log may be a copy, and waits until the cluster has recorded its peer URL",
+		section: waitsSection, after: []string{"roll-back"},
+		sign: regexp.MustCompile(`no configured address matches the log`),
 	},
 	{
 		reason:  "a disk that another one has replaced returns as a learner",
@@ -147,11 +159,17 @@ func (v *verdict) explain(machine string) string {
 	}
 	signs := append(slices.Collect(maps.Values(v.ours.Idle)), v.ours.Status)
 	for _, d := range differences {
-		if v.sequence.has(d.after...) && (v.ours.LostVotes || !d.lostVotes) && slices.ContainsFunc(signs, d.sign.MatchString) {
+		if v.allows(&d) && slices.ContainsFunc(signs, d.sign.MatchString) {
 			return d.reason
 		}
 	}
 	return ""
+}
+
+// allows reports whether the actions and their effects meet the conditions of a difference.
+func (v *verdict) allows(d *difference) bool {
+	excluded := d.exclusion == "" || slices.Contains(v.ours.Excluded, d.exclusion)
+	return v.sequence.has(d.after...) && (v.ours.LostVotes || !d.lostVotes) && excluded
 }
 
 func TestEveryAcceptedCaseHasItsPlaceInTheGuarantees(t *testing.T) {
@@ -231,6 +249,7 @@ const noMajority = "There is no master: 1 of 3 voters can vote"
 
 func TestADifferenceNeedsItsActionAndItsSign(t *testing.T) {
 	const accident = "a reports an incident: called by other cluster"
+	const twoClusters = "a and b belong to different clusters, and each may hold data that the other lacks"
 	for _, c := range []struct {
 		actions  string
 		ours     outcome
@@ -244,6 +263,11 @@ func TestADifferenceNeedsItsActionAndItsSign(t *testing.T) {
 		{"wipe a; wipe b", outcome{Status: accident, LostVotes: true}, true},
 		{"wipe a", outcome{Status: accident}, false},
 		{"kill a; kill b", outcome{Status: accident, LostVotes: true}, false},
+		{"wipe a; roll-back a", outcome{Status: twoClusters, Excluded: []string{majorityDestroyed}}, true},
+		{"wipe a; roll-back a", outcome{Status: twoClusters}, false},
+		{"wipe a; wipe b", outcome{Status: twoClusters, Excluded: []string{majorityDestroyed}}, false},
+		{"update a; roll-back b", outcome{Status: "a reports: no configured address matches the log"}, true},
+		{"update a", outcome{Status: "a reports: no configured address matches the log"}, false},
 	} {
 		v := verdict{sequence: sequence{actions: actions(c.actions)}, ours: c.ours}
 		require.Equal(t, c.accepted, v.explain("a") != "", c.actions)

@@ -184,8 +184,10 @@ func (s *site) launch(m *machine, with settings) {
 	if m.member && m.unseen && with.name != m.usual.name {
 		m.firstName = with.name
 	}
+	// A new member is recognized by its peer URL, and takes the token from the peers that it lists, as with etcd.
+	takesToken := m.unseen && with.state == "existing" && with.others == m.usual.others && with.dir == m.usual.dir
 	// With another name and no peers, nothing in the flags refers to the cluster.
-	refersToCluster := with.token == ownToken && (with.name == m.usual.name || with.others != "")
+	refersToCluster := (with.token == ownToken || takesToken) && (with.name == m.usual.name || with.others != "")
 	s.ledger.noteStart(with.dir, (m.member || m.invited) && refersToCluster)
 	cmd := m.Command("/", harness.NamedEtcd(s.t, s.running), s.flags(m, with)...)
 	m.process = harness.StartProcess(s.t, cmd, filepath.Join(s.dir, m.id+".log"))
