@@ -46,6 +46,9 @@ func (c *clients) addGroups() {
 			group.Mirror(c.watchers[0])
 		}
 		c.watchers = append(c.watchers, group)
+		for _, old := range c.mvcc {
+			old.ReleaseIfAbandoned()
+		}
 		c.mvcc = append(c.mvcc, mvccclients.New(c.w, t))
 	}
 }

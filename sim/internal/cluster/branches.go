@@ -64,15 +64,21 @@ func (w *World) ledgers() []*oracle.Ledger {
 	return all
 }
 
+// HasNodeOf reports whether any node belongs to the branch t.
+func (w *World) HasNodeOf(t *Truth) bool {
+	return slices.ContainsFunc(w.Nodes, func(n *Node) bool { return n.Truth == t })
+}
+
 // addBranch registers t, which was split from parent after the given instance.
 func (w *World) addBranch(t, parent *Truth, shared core.Instance) {
 	t.origin = origin{Number: len(w.Truths), parent: parent, shared: shared, born: w.Now}
 	t.Submissions = parent.Submissions.Fork()
 	t.Orders = parent.Orders
-	// A long run can have a hundred branches, and would otherwise keep two copies of the data for each.
+	// A long run can have a hundred branches, and would otherwise keep several copies of the data for each.
 	for _, old := range w.Truths {
-		if !slices.ContainsFunc(w.Nodes, func(n *Node) bool { return n.Truth == old }) {
+		if !w.HasNodeOf(old) {
 			old.Reference.Release()
+			old.LiveData = oracle.NewLiveData(old.Log)
 		}
 	}
 	w.Truths = append(w.Truths, t)

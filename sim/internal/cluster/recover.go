@@ -455,7 +455,14 @@ func (n *Node) mustStopFor(env *core.Envelope, s *replica.Status) bool {
 // considers neither removed nor replaced. s is the status of the node.
 func (n *Node) MustBelieve(env *core.Envelope, s *replica.Status) bool {
 	return env.ToInc == n.Ledger.Incarnation && !s.Members.WasRemoved(config.NodeName(env.From)) &&
-		!slices.Contains(s.Members.Retired, env.FromInc)
+		!slices.Contains(s.Members.Retired, env.FromInc) && !claimsFormerMember(env, &s.Members)
+}
+
+// claimsFormerMember reports whether a message predates the membership, and comes from the disk of a member that this
+// no longer lists. Another member may have its name by now.
+func claimsFormerMember(env *core.Envelope, members *core.Membership) bool {
+	m := members.Find(config.NodeName(env.From))
+	return env.HeldID != 0 && env.Branch.Commit < members.Instance && (m == nil || m.ListedID() != env.HeldID)
 }
 
 // Replaced reports whether the node's process has stopped or must have stopped, because its cluster was replaced

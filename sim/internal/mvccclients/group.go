@@ -66,6 +66,14 @@ type client struct {
 // branch may still contain the leases of an earlier one.
 const leasesPerBranch = 1 << 24
 
+// ReleaseIfAbandoned frees most of the memory of the checks if no node belongs to the group's branch. A long run can
+// have a hundred branches.
+func (c *Group) ReleaseIfAbandoned() {
+	if !c.w.HasNodeOf(c.truth) {
+		c.checker.Release()
+	}
+}
+
 // New returns a Group with the clients that the options of w specify.
 func New(w *cluster.World, t *cluster.Truth) *Group {
 	c := &Group{w: w, truth: t, checker: oracle.NewMVCC(t.Log), indexes: map[process]*mvcc.Index{},

@@ -120,7 +120,21 @@ func (r *MVCC) at(i core.Instance) *mvccInstance {
 	if i > r.log.Prefix {
 		return &mvccInstance{after: r.model.Snapshot(), users: *r.users}
 	}
+	if r.instances[i].after == nil {
+		rebuilt := NewMVCC(r.log)
+		rebuilt.Newest()
+		for k := range r.instances {
+			r.instances[k].after = rebuilt.instances[k].after
+		}
+	}
 	return &r.instances[i]
+}
+
+// Release frees the states after the individual instances. They are rebuilt if a later call needs one.
+func (r *MVCC) Release() {
+	for k := range r.instances {
+		r.instances[k].after = nil
+	}
 }
 
 // After returns the model's state after instance i. It must be used only for queries.
