@@ -99,6 +99,16 @@ func TestImpactOfCorruption(t *testing.T) {
 	}
 }
 
+func TestCorruptionAffectsOnlyTheEntriesOfItsBatch(t *testing.T) {
+	n := settled(t).Nodes[0]
+	path, list := batches(n)
+	list = slices.DeleteFunc(slices.Clone(list), func(p oracle.Extent) bool { return len(p.Entries) == 0 })
+	last := list[len(list)-1]
+	require.NoError(t, n.Disk.Damage(path, last.Off, 1, func(b []byte) { b[0] ^= 1 }))
+	require.False(t, n.HasIntactEntry(last.MaxInstance()))
+	require.True(t, n.HasIntactEntry(list[0].Entries[0]))
+}
+
 // A start ignores the record of a repair if it finds new damage before it, even in a batch without records.
 func TestImpactOfCorruptionBeforeTheRecordOfARepair(t *testing.T) {
 	s := settled(t)

@@ -221,6 +221,19 @@ func TestMaxQueued_ExceedsTheWaitingRequestsOnlyAfterAForwardedUpdate(t *testing
 	}
 }
 
+func TestOnlyRecentProgressOfAnAdminRequestDelaysTheIdlePhase(t *testing.T) {
+	s := newStage(stage.Options(1))
+	m := inspect(s.Boot())
+	s.RunUntil(s.Now + 2*longestPeriod(s.World))
+	awaits := func(progressAt int64) bool {
+		m.Waiting = []*cluster.Request{{ProgressAt: progressAt}}
+		return m.checker.liveness.awaitsAdminRequest()
+	}
+	require.True(t, awaits(s.Now-longestPeriod(s.World)+1))
+	require.False(t, awaits(s.Now-longestPeriod(s.World)), "the request has stalled")
+	require.False(t, awaits(0), "the request has never reported progress")
+}
+
 // Every exception is described completely, applies to registered checks, and is named by a test.
 func TestExceptions_HaveCases(t *testing.T) {
 	var tests []byte
@@ -250,11 +263,13 @@ func TestExceptions_HaveCases(t *testing.T) {
 	}
 }
 
-// expireDuringCatchUp runs a probe after the deadline for recovery. The argument backlog applies to the previous probe.
-func expireDuringCatchUp(m *node, segment int, backlog core.Instance) *oracle.Violation {
+// expireDuringCatchUp runs a probe after the deadline for recovery. The nodes have caught up by earlier entries before
+// the previous probe, and by recent entries since then.
+func expireDuringCatchUp(m *node, segment int, earlier, recent core.Instance) *oracle.Violation {
 	l := m.checker.liveness
 	l.W.Opts.Segment = segment
-	l.backlog = backlog
+	l.caughtUp = earlier
+	l.backlog = recent
 	l.Deadline = l.W.Now - 1
 	l.Probe()
 	return nil
@@ -391,11 +406,15 @@ var exceptionCases = []oracle.ExceptionCase{
 		}),
 	onStage(exception.TinyFetches, "the segments are larger", "did not recover", 1,
 		func(_ *stage.Stage, m *node, within bool) *oracle.Violation {
-			return expireDuringCatchUp(m, oracle.Pick(within, tinySegment, 2*tinySegment), 100)
+			return expireDuringCatchUp(m, oracle.Pick(within, tinySegment, 2*tinySegment), 5000, 100)
 		}),
 	onStage(exception.TinyFetches, "the backlog does not shrink", "did not recover", 1,
 		func(_ *stage.Stage, m *node, within bool) *oracle.Violation {
-			return expireDuringCatchUp(m, tinySegment, oracle.Pick[core.Instance](within, 100, 0))
+			return expireDuringCatchUp(m, tinySegment, 5000, oracle.Pick[core.Instance](within, 100, 0))
+		}),
+	onStage(exception.TinyFetches, "the backlog shrinks too slowly", "did not recover", 1,
+		func(_ *stage.Stage, m *node, within bool) *oracle.Violation {
+			return expireDuringCatchUp(m, tinySegment, oracle.Pick[core.Instance](within, 900, 800), 100)
 		}),
 	onStage(exception.OverBudget, "a lagging node reports no reason", "should report why", 1,
 		func(s *stage.Stage, m *node, within bool) *oracle.Violation {

@@ -33,6 +33,7 @@ type liveness struct {
 	archive        archiveCatchUp
 	sizesDue       int64         // time by which the nodes must have measured their data, or 0 if none was awaited
 	backlog        core.Instance // chosen entries that the running nodes had not applied at the last probe, in total
+	caughtUp       core.Instance // sum of the decreases of backlog since the deadline was last renewed for a backlog
 
 	changedAt core.Instance // instance of the latest change of membership or protocol version
 	changes   int           // changes of membership or protocol version since the last fault
@@ -171,6 +172,9 @@ func (l *liveness) awaitsAdminRequest() bool {
 // tinySegment is the size in bytes up to which a log segment limits a fetch to about one entry.
 const tinySegment = 1 << 10
 
+// slowestCatchUp is the number of entries per lease period that such segments must allow. Each takes one round trip.
+const slowestCatchUp = 10
+
 // noteBacklog renews an expired deadline if only the size of the log segments keeps the nodes from catching up in time.
 func (l *liveness) noteBacklog() {
 	w := l.W
@@ -181,9 +185,14 @@ func (l *liveness) noteBacklog() {
 			l.backlog += w.Truth.Log.Prefix - min(n.Machine.Applied(), w.Truth.Log.Prefix)
 		}
 	}
+	if l.backlog >= previous {
+		return
+	}
+	l.caughtUp += previous - l.backlog
 	tiny := w.Opts.Segment > 0 && w.Opts.Segment <= tinySegment
-	if w.Now > l.Deadline && w.Exceptions.Waive(exception.TinyFetches, tiny && l.backlog < previous) {
+	if w.Now > l.Deadline && w.Exceptions.Waive(exception.TinyFetches, tiny && l.caughtUp >= slowestCatchUp*livenessBound) {
 		l.Deadline = w.Now + recoveryTime(w)
+		l.caughtUp = 0
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 // checkMessage checks a message at the moment it is sent.
 func (n *node) checkMessage(env *core.Envelope) {
 	w := n.W
-	w.Report(n.Truth.Steps.WithUnsynced(n.Seat, n.Truth.Sends.Sent(env)))
+	w.Report(n.Truth.Steps.WithUnsynced(n.Seat, n.Truth.Sends.Sent(env, n)))
 	w.Report(n.Truth.Members.Sent(env))
 	w.Report(n.Truth.Log.CheckRecipient(env))
 	w.Report(n.checker.checkRecipient(env))

@@ -97,6 +97,18 @@ func (n *Node) InLog() []bool {
 	return held
 }
 
+// HasIntactEntry implements oracle.Disk.
+func (n *Node) HasIntactEntry(i core.Instance) bool {
+	for _, segment := range slices.Backward(slices.Sorted(maps.Keys(n.Ledger.Extents))) {
+		for _, p := range slices.Backward(n.Ledger.Extents[segment].List) {
+			if slices.Contains(p.Entries, i) {
+				return n.intact(segment, &p)
+			}
+		}
+	}
+	return false
+}
+
 // CheckpointCover returns the highest instance that the store is certain to contain after recovery.
 // This is the instance of the older of its two durable checkpoints. It returns 0 if the store is
 // missing or corrupt.

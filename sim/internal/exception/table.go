@@ -56,7 +56,7 @@ var (
 		Name:   "superseded-vote",
 		Checks: []string{"durable-before-send"},
 		Rule:   "A promise reports every durable vote above its commit index, as intact or as lost.",
-		Period: "A log that was once corrupt, after it has committed the barrier of a higher ballot in the epoch of the vote.",
+		Period: "A vote that corruption has destroyed, after the node has committed the barrier of a higher ballot in the same epoch.",
 		Reason: "The node does not know the extent of a lost batch. The barrier shows that no vote in that batch can choose a value any more.",
 	})
 	LossyRestart = define(Exception{
@@ -211,7 +211,7 @@ var (
 		Name:   "tiny-fetches",
 		Checks: []string{"liveness"},
 		Rule:   "The cluster recovers within 100 lease periods. The deadline is renewed instead.",
-		Period: "A run with log segments of at most 1 KiB, if the backlog of the nodes is still shrinking at the deadline.",
+		Period: "A run with log segments of at most 1 KiB, if the nodes have caught up by 10 entries per lease period, and still do.",
 		Reason: "A fetch returns an eighth of a segment, so each entry takes a round trip, and thousands of them take minutes.",
 	})
 	BusyQueue = define(Exception{

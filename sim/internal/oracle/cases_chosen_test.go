@@ -37,8 +37,8 @@ var promiseCases = []Case{
 		long := core.HardState{Promised: Ballot(1, 1), LongestLease: 2}
 		g.NoteElected(Ballot(1, 1))
 		granted := FirstOf(ledgers[0].Add(&Batch{Hard: long}, g), ledgers[1].Add(&Batch{Hard: long}, g),
-			x.Sent(From(0, &core.Heartbeat{B: Ballot(1, 1), Round: 7, Period: 2})),
-			x.Sent(From(1, &core.HeartbeatReply{B: Ballot(1, 1), Round: 7, Granted: true})))
+			x.Sent(From(0, &core.Heartbeat{B: Ballot(1, 1), Round: 7, Period: 2}), intactDisk),
+			x.Sent(From(1, &core.HeartbeatReply{B: Ballot(1, 1), Round: 7, Granted: true}), intactDisk))
 		if !flawed {
 			g.NoteElected(Ballot(2, 3))
 		}

@@ -1,6 +1,10 @@
 package oracle
 
 import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
@@ -13,6 +17,15 @@ var putA = mvcc.Put{Key: "a"}
 func twoPuts() *MVCC {
 	enable, put := command.Encode(command.EnableFeature{Name: command.FeatureRevisions}), command.Encode(WrapMVCC(putA))
 	return NewMVCC(ChosenValues(core.EncodeBatch([][]byte{enable}), core.EncodeBatch([][]byte{put, put})))
+}
+
+func TestMVCCRebuildsTheStatesThatItHasReleased(t *testing.T) {
+	r := twoPuts()
+	r.Newest()
+	r.Release()
+	require.EqualValues(t, 1, r.After(1).Revision())
+	require.EqualValues(t, 3, r.After(2).Revision())
+	require.Len(t, r.at(2).steps, 2, "the results that await a response must remain")
 }
 
 func versionOfA(n int64) mvcc.Entry {

@@ -23,7 +23,7 @@ func audit() (*DurableBeforeSend, []*Ledger, *ChosenLog) {
 func claimCase(what string, msg core.Message) Case {
 	return Case{Flaw: what + " without a durable promise", Run: func(flawed bool) *Violation {
 		x, ledgers, g := audit()
-		return FirstOf(ledgers[0].Add(&Batch{Hard: Promise(Pick(flawed, Ballot(2, 1), Ballot(2, 2)))}, g), x.Sent(From(0, msg)))
+		return FirstOf(ledgers[0].Add(&Batch{Hard: Promise(Pick(flawed, Ballot(2, 1), Ballot(2, 2)))}, g), x.Sent(From(0, msg), intactDisk))
 	}}
 }
 
@@ -38,7 +38,8 @@ func forgotCase(what string, older bool, vote core.Message) Case {
 		v = FirstOf(v, x.CheckAcknowledged(1, 2, core.Acknowledged{B: held.B, Through: Pick[core.Instance](flawed || !older, 6, 5)}, held))
 		more := &Batch{Hard: core.HardState{Promised: Ballot(3, 1), LongestLease: time.Second}, Records: []core.Record{Entry(6, Ballot(2, 1), "f")}}
 		return FirstOf(v, x.ledgers[1].Add(more, x.log), x.ledgers[0].Add(&Batch{Hard: Promise(Ballot(3, 1))}, x.log),
-			x.Sent(From(0, &core.Heartbeat{B: Ballot(3, 1), Round: 1, Period: time.Second, First: 4})), x.Sent(From(1, vote)))
+			x.Sent(From(0, &core.Heartbeat{B: Ballot(3, 1), Round: 1, Period: time.Second, First: 4}), intactDisk),
+			x.Sent(From(1, vote), intactDisk))
 	}}
 }
 
@@ -73,49 +74,49 @@ var durableBeforeSendCases = []Case{
 		b := &Batch{Hard: Promise(Ballot(2, 1)), Records: []core.Record{Entry(1, Ballot(1, 1), "a"), Entry(1, Ballot(2, 1), "b")}}
 		told := []core.Entry{{Instance: 1, Ballot: Pick(flawed, Ballot(1, 1), Ballot(2, 1))}}
 		return FirstOf(ledgers[0].Add(b, g), ledgers[0].Add(&Batch{Hard: Promise(Ballot(3, 1))}, g),
-			x.Sent(From(0, &core.Promise{B: Ballot(3, 1), From: 1, Entries: told})))
+			x.Sent(From(0, &core.Promise{B: Ballot(3, 1), From: 1, Entries: told}), intactDisk))
 	}},
 	{Flaw: "a vote for an instance that is not durable", Run: func(flawed bool) *Violation {
 		x, v := voted()
-		return FirstOf(v, x.Sent(From(1, &core.Accepted{B: Ballot(2, 1), Through: Pick(flawed, core.Instance(6), 5), Commit: 4})))
+		return FirstOf(v, x.Sent(From(1, &core.Accepted{B: Ballot(2, 1), Through: Pick(flawed, core.Instance(6), 5), Commit: 4}), intactDisk))
 	}},
 	{Flaw: "a vote for an instance that is durable in an older ballot", Run: func(flawed bool) *Violation {
 		x, v := voted()
-		return FirstOf(v, x.Sent(From(1, &core.Accepted{B: Ballot(2, 1), Through: 5, Commit: Pick(flawed, core.Instance(3), 4)})))
+		return FirstOf(v, x.Sent(From(1, &core.Accepted{B: Ballot(2, 1), Through: 5, Commit: Pick(flawed, core.Instance(3), 4)}), intactDisk))
 	}},
 	{Flaw: "a ballot that says it began behind what it proposed", Run: func(flawed bool) *Violation {
 		x, v := voted()
 		claim := &core.Heartbeat{B: Ballot(2, 1), First: Pick(flawed, core.Instance(5), 4)}
-		return FirstOf(v, x.Sent(From(0, claim)))
+		return FirstOf(v, x.Sent(From(0, claim), intactDisk))
 	}},
 	{Flaw: "a vote of a directory that is no voter's", Run: func(flawed bool) *Violation {
 		x, v := voted()
 		x.ledgers[1].Incarnation = core.Incarnation{Pick[byte](flawed, 50, 2)}
-		return FirstOf(v, x.Sent(From(1, &core.Accepted{B: Ballot(2, 1), Through: 5, Commit: 4})))
+		return FirstOf(v, x.Sent(From(1, &core.Accepted{B: Ballot(2, 1), Through: 5, Commit: 4}), intactDisk))
 	}},
 	{Flaw: "a grant longer than the disk knows", Run: func(flawed bool) *Violation {
 		x, ledgers, g := audit()
 		hard := core.HardState{Promised: Ballot(1, 1), LongestLease: time.Second}
 		return FirstOf(ledgers[0].Add(&Batch{Hard: hard}, g), ledgers[1].Add(&Batch{Hard: hard}, g),
-			x.Sent(From(0, &core.Heartbeat{B: Ballot(1, 1), Round: 7, Period: Pick(flawed, 2*time.Second, time.Second)})),
-			x.Sent(From(1, &core.HeartbeatReply{B: Ballot(1, 1), Round: 7, Granted: true})))
+			x.Sent(From(0, &core.Heartbeat{B: Ballot(1, 1), Round: 7, Period: Pick(flawed, 2*time.Second, time.Second)}), intactDisk),
+			x.Sent(From(1, &core.HeartbeatReply{B: Ballot(1, 1), Round: 7, Granted: true}), intactDisk))
 	}},
 	{Flaw: "a grant that nobody asked for", Run: func(flawed bool) *Violation {
 		x, ledgers, g := audit()
 		hard := core.HardState{Promised: Ballot(1, 1), LongestLease: time.Second}
 		return FirstOf(ledgers[0].Add(&Batch{Hard: hard}, g), ledgers[1].Add(&Batch{Hard: hard}, g),
-			x.Sent(From(0, &core.Heartbeat{B: Ballot(1, 1), Round: 7, Period: time.Second})),
-			x.Sent(From(1, &core.HeartbeatReply{B: Ballot(1, 1), Round: Pick(flawed, uint64(9), 7), Granted: true})))
+			x.Sent(From(0, &core.Heartbeat{B: Ballot(1, 1), Round: 7, Period: time.Second}), intactDisk),
+			x.Sent(From(1, &core.HeartbeatReply{B: Ballot(1, 1), Round: Pick(flawed, uint64(9), 7), Granted: true}), intactDisk))
 	}},
 	{Flaw: "a holder of the genesis says that it is blank", Run: func(flawed bool) *Violation {
 		x, ledgers, _ := audit()
 		ledgers[0].JustBootstrapped = !flawed // otherwise the message has waited for the sync that made the genesis durable
-		return x.Sent(From(0, &core.Identity{Blank: true}))
+		return x.Sent(From(0, &core.Identity{Blank: true}), intactDisk)
 	}},
 	{Flaw: "an adoption that was not logged", Run: func(flawed bool) *Violation {
 		x, ledgers, _ := audit()
 		ledgers[1].adopted = Pick(flawed, core.SeatSet(0), 0b100)
-		return x.Sent(From(1, &core.Identity{Genesis: TestGenesis(), Adopted: 0b100}))
+		return x.Sent(From(1, &core.Identity{Genesis: TestGenesis(), Adopted: 0b100}), intactDisk)
 	}},
 	{Flaw: "an adoption of a disk that has no genesis", Run: func(flawed bool) *Violation {
 		x, ledgers, _ := audit()
@@ -123,13 +124,13 @@ var durableBeforeSendCases = []Case{
 		if flawed {
 			ledgers[2].Genesis = nil
 		}
-		return x.Sent(From(1, &core.Identity{Genesis: TestGenesis(), Adopted: 0b100}))
+		return x.Sent(From(1, &core.Identity{Genesis: TestGenesis(), Adopted: 0b100}), intactDisk)
 	}},
 	{Flaw: "an incarnation that is not the disk's", Run: func(flawed bool) *Violation {
 		x, _, _ := audit()
 		env := From(0, &core.Identity{Genesis: TestGenesis(), Adopted: 0b001})
 		env.FromInc = core.Incarnation{Pick[byte](flawed, 99, 1)}
-		return x.Sent(env)
+		return x.Sent(env, intactDisk)
 	}},
 	{Flaw: "a success that rests on what is not chosen", Run: func(flawed bool) *Violation {
 		return CheckResponseChosen(ChosenValues(Set("a")), 0, Pick(flawed, core.Instance(2), 1))
@@ -156,7 +157,7 @@ func keepsBack(which int) func(bool) *Violation {
 			told = append(told[:which:which], told[which+1:]...)
 		}
 		return FirstOf(ledgers[0].Add(votes, g), ledgers[0].Add(&Batch{Hard: Promise(Ballot(3, 1))}, g),
-			x.Sent(From(0, &core.Promise{B: Ballot(3, 1), From: 1, Entries: told})))
+			x.Sent(From(0, &core.Promise{B: Ballot(3, 1), From: 1, Entries: told}), intactDisk))
 	}
 }
 
@@ -167,7 +168,7 @@ func voted() (*DurableBeforeSend, *Violation) {
 	return x, FirstOf(
 		ledgers[1].Add(&Batch{Hard: Promise(Ballot(2, 1)), Records: []core.Record{Entry(4, Ballot(1, 1), "old"), Entry(5, Ballot(2, 1), "new")}}, g),
 		ledgers[0].Add(&Batch{Hard: Promise(Ballot(2, 1))}, g),
-		x.Sent(From(0, &core.Accept{B: Ballot(2, 1), First: 4, From: 4, Values: []core.Value{core.Value("new")}})))
+		x.Sent(From(0, &core.Accept{B: Ballot(2, 1), First: 4, From: 4, Values: []core.Value{core.Value("new")}}), intactDisk))
 }
 
 var commitCases = []Case{

@@ -32,8 +32,14 @@ func NewDurableBeforeSend(ledgers []*Ledger, g *ChosenLog) *DurableBeforeSend {
 		First: map[core.Ballot]core.Instance{}}
 }
 
-// Sent checks an outgoing message against the durable contents of the sender's log.
-func (x *DurableBeforeSend) Sent(env *core.Envelope) *Violation {
+// A Disk reports the effect of corruption on a log, which its Ledger does not record.
+type Disk interface {
+	// HasIntactEntry reports whether the most recent durable entry for instance i can still be read.
+	HasIntactEntry(i core.Instance) bool
+}
+
+// Sent checks an outgoing message against the durable contents of the sender's log, which is on disk d.
+func (x *DurableBeforeSend) Sent(env *core.Envelope, d Disk) *Violation {
 	l := x.ledgers[env.From]
 	if l.HeldAtRollback != nil && l.MemberAt(env.Epoch) <= l.lostID && beyond(l.HeldAtRollback, env.Msg) {
 		return Violated("durable-before-send", "n%d sent %s, but must not vote because a peer revealed that its disk lost acknowledged state", l.seat, Describe(env.Msg))
@@ -42,7 +48,7 @@ func (x *DurableBeforeSend) Sent(env *core.Envelope) *Violation {
 	case *core.Prepare:
 		return x.promised(l, m.B, env)
 	case *core.Promise:
-		return x.promise(l, m, env)
+		return x.promise(l, d, m, env)
 	case *core.Accept:
 		return Earlier(x.promised(l, m.B, env), x.begins(l, m.B, m.First, m.From, env))
 	case *core.Accepted:
@@ -112,7 +118,7 @@ func (x *DurableBeforeSend) begins(l *Ledger, b core.Ballot, first, from core.In
 // promise checks that the promise is durable and that it reports the sender's votes in lower
 // ballots, as intact or as lost. Votes in higher ballots may be missing, because they can be cast while the message waits
 // for its sync.
-func (x *DurableBeforeSend) promise(l *Ledger, m *core.Promise, env *core.Envelope) *Violation {
+func (x *DurableBeforeSend) promise(l *Ledger, d Disk, m *core.Promise, env *core.Envelope) *Violation {
 	if v := x.promised(l, m.B, env); v != nil {
 		return v
 	}
@@ -125,8 +131,11 @@ func (x *DurableBeforeSend) promise(l *Ledger, m *core.Promise, env *core.Envelo
 		for k < len(m.Entries) && m.Entries[k].Instance < i {
 			k++
 		}
-		omitted := k == len(m.Entries) || m.Entries[k].Instance != i || m.Entries[k].Ballot.Less(top.Ballot)
-		if omitted && !x.log.Exceptions.Waive(exception.SupersededVote, l.EverDamaged && x.log.supersedes(m.Commit, i, top.Ballot)) {
+		if k < len(m.Entries) && m.Entries[k].Instance == i && !m.Entries[k].Ballot.Less(top.Ballot) {
+			continue
+		}
+		lost := l.EverDamaged && !d.HasIntactEntry(i)
+		if !x.log.Exceptions.Waive(exception.SupersededVote, lost && x.log.supersedes(m.Commit, i, top.Ballot)) {
 			return Violated("durable-before-send", "n%d sent %s, which omits its durable vote for instance %d in ballot %v", l.seat, Describe(m), i, top.Ballot)
 		}
 	}

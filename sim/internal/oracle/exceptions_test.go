@@ -98,40 +98,53 @@ var exceptionCases = []ExceptionCase{
 		x, found := voted()
 		x.ledgers[1].InStore = 4
 		x.ledgers[1].RewrittenThrough = Pick[core.Instance](within, 4, 0)
-		return FirstOf(found, x.Sent(From(1, &core.Accepted{B: Ballot(2, 1), Through: 5}))), x.log.Exceptions
+		return FirstOf(found, x.Sent(From(1, &core.Accepted{B: Ballot(2, 1), Through: 5}), intactDisk)), x.log.Exceptions
 	}},
 	{exception.RewrittenLog, "the instance follows the checkpoints", "before instance 6 was durable", func(within bool) (*Violation, exception.Uses) {
 		x, found := voted()
 		x.ledgers[1].RewrittenThrough = 4
 		accepted := &core.Accepted{B: Ballot(2, 1), Through: Pick[core.Instance](within, 5, 6)}
-		return FirstOf(found, x.Sent(From(1, accepted))), x.log.Exceptions
+		return FirstOf(found, x.Sent(From(1, accepted), intactDisk)), x.log.Exceptions
 	}},
 	{exception.SupersededVote, "the log was never corrupt", "omits its durable vote", func(within bool) (*Violation, exception.Uses) {
-		return omitVote(Ballot(1, 1), 1, within)
+		return omitVote(Ballot(1, 1), 1, within, corruptDisk)
+	}},
+	{exception.SupersededVote, "the corruption has spared the vote", "omits its durable vote", func(within bool) (*Violation, exception.Uses) {
+		return omitVote(Ballot(1, 1), 1, true, Pick(within, corruptDisk, intactDisk))
 	}},
 	{exception.SupersededVote, "the vote has the ballot of the barrier", "omits its durable vote", func(within bool) (*Violation, exception.Uses) {
-		return omitVote(Pick(within, Ballot(1, 1), Ballot(2, 1)), 1, true)
+		return omitVote(Pick(within, Ballot(1, 1), Ballot(2, 1)), 1, true, corruptDisk)
 	}},
 	{exception.SupersededVote, "the node has not committed the barrier", "omits its durable vote", func(within bool) (*Violation, exception.Uses) {
-		return omitVote(Ballot(1, 1), Pick[core.Instance](within, 1, 0), true)
+		return omitVote(Ballot(1, 1), Pick[core.Instance](within, 1, 0), true, corruptDisk)
 	}},
 	{exception.RolledBackDisk, "the node votes again", "must not vote", func(within bool) (*Violation, exception.Uses) {
 		x, found := voted()
 		x.ledgers[1].RolledBack = true
 		held := core.Acknowledged{B: Ballot(2, 1), Through: 4}
 		return FirstOf(found, x.CheckAcknowledged(1, 2, core.Acknowledged{B: held.B, Through: 6}, held),
-			x.Sent(From(1, &core.Accepted{B: held.B, Commit: 4, Through: Pick[core.Instance](within, 4, 5)}))), x.log.Exceptions
+			x.Sent(From(1, &core.Accepted{B: held.B, Commit: 4, Through: Pick[core.Instance](within, 4, 5)}), intactDisk)), x.log.Exceptions
 	}},
 }
 
+// uniformDisk is a Disk on which either all entries are intact, or none is.
+type uniformDisk bool
+
+const (
+	intactDisk  uniformDisk = true
+	corruptDisk uniformDisk = false
+)
+
+func (d uniformDisk) HasIntactEntry(core.Instance) bool { return bool(d) }
+
 // omitVote checks a promise that omits a vote for instance 3 in ballot b. Instance 1 holds the barrier of ballot 2.1.
-func omitVote(b core.Ballot, commit core.Instance, damaged bool) (*Violation, exception.Uses) {
+func omitVote(b core.Ballot, commit core.Instance, damaged bool, d Disk) (*Violation, exception.Uses) {
 	g := ChosenValues(core.BarrierValue(Ballot(2, 1), 0))
 	ledgers := TestLedgers(g)
 	found := ledgers[2].Add(&Batch{Hard: Promise(Ballot(3, 1)), Records: []core.Record{Entry(3, b, "lost")}}, g)
 	ledgers[2].EverDamaged = damaged
 	promise := &core.Promise{B: Ballot(3, 1), From: commit + 1, Commit: commit}
-	return FirstOf(found, NewDurableBeforeSend(ledgers, g).Sent(From(2, promise))), g.Exceptions
+	return FirstOf(found, NewDurableBeforeSend(ledgers, g).Sent(From(2, promise), d)), g.Exceptions
 }
 
 func TestLossyRestart_AllowsOnlyTheBallotsOfEntriesThatAreCommittedAgain(t *testing.T) {
