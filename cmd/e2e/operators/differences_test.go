@@ -48,6 +48,9 @@ type difference struct {
 	lostVotes bool
 	// The field exclusion, if set, requires that the ledger has accepted a loss for that reason.
 	exclusion string
+	// The field moved requires that a member with an updated peer URL does not serve. Other members are excused only
+	// if none serves, because they may need its vote.
+	moved bool
 }
 
 const waitsSection = "Where etcd serves and Arakoon waits"
@@ -80,7 +83,7 @@ var differences = []difference{
 	},
 	{
 		reason:  "a node whose flags share no address with its log may be a copy, and waits until the cluster has recorded its peer URL",
-		section: waitsSection, after: []string{"roll-back"},
+		section: waitsSection, after: []string{"roll-back"}, moved: true,
 		sign: regexp.MustCompile(`no configured address matches the log`),
 	},
 	{
@@ -159,7 +162,7 @@ func (v *verdict) explain(machine string) string {
 	}
 	signs := append(slices.Collect(maps.Values(v.ours.Idle)), v.ours.Status)
 	for _, d := range differences {
-		if v.allows(&d) && slices.ContainsFunc(signs, d.sign.MatchString) {
+		if v.allows(&d) && (!d.moved || v.awaitsMovedMember(machine)) && slices.ContainsFunc(signs, d.sign.MatchString) {
 			return d.reason
 		}
 	}
@@ -170,6 +173,17 @@ func (v *verdict) explain(machine string) string {
 func (v *verdict) allows(d *difference) bool {
 	excluded := d.exclusion == "" || slices.Contains(v.ours.Excluded, d.exclusion)
 	return v.sequence.has(d.after...) && (v.ours.LostVotes || !d.lostVotes) && excluded
+}
+
+// awaitsMovedMember reports whether an idle machine has had its peer URL updated, or may need the vote of such a machine.
+func (v *verdict) awaitsMovedMember(machine string) bool {
+	return slices.ContainsFunc(v.sequence.actions, func(a action) bool {
+		if a.verb != "update" {
+			return false
+		}
+		_, isIdle := v.ours.Idle[a.machines[0]]
+		return a.machines[0] == machine || isIdle && len(v.ours.Serving) == 0
+	})
 }
 
 func TestEveryAcceptedCaseHasItsPlaceInTheGuarantees(t *testing.T) {
@@ -249,6 +263,7 @@ const noMajority = "There is no master: 1 of 3 voters can vote"
 
 func TestADifferenceNeedsItsActionAndItsSign(t *testing.T) {
 	const accident = "a reports an incident: called by other cluster"
+	const unrecorded = "no configured address matches the log"
 	const twoClusters = "a and b belong to different clusters, and each may hold data that the other lacks"
 	for _, c := range []struct {
 		actions  string
@@ -266,8 +281,12 @@ func TestADifferenceNeedsItsActionAndItsSign(t *testing.T) {
 		{"wipe a; roll-back a", outcome{Status: twoClusters, Excluded: []string{majorityDestroyed}}, true},
 		{"wipe a; roll-back a", outcome{Status: twoClusters}, false},
 		{"wipe a; wipe b", outcome{Status: twoClusters, Excluded: []string{majorityDestroyed}}, false},
-		{"update a; roll-back b", outcome{Status: "a reports: no configured address matches the log"}, true},
-		{"update a", outcome{Status: "a reports: no configured address matches the log"}, false},
+		{"update a; roll-back b", outcome{Status: unrecorded}, true},
+		{"update a", outcome{Status: unrecorded}, false},
+		{"roll-back a", outcome{Status: unrecorded}, false},
+		{"update b; roll-back a", outcome{Idle: map[string]string{"b": unrecorded}}, true},
+		{"update b; roll-back a", outcome{Idle: map[string]string{"b": unrecorded}, Serving: []string{"c"}}, false},
+		{"update b; roll-back a", outcome{Idle: map[string]string{"c": unrecorded}}, false},
 	} {
 		v := verdict{sequence: sequence{actions: actions(c.actions)}, ours: c.ours}
 		require.Equal(t, c.accepted, v.explain("a") != "", c.actions)
@@ -293,6 +312,16 @@ func TestOnlyEtcdsCheckOfHealthExcusesARemovedMember(t *testing.T) {
 	require.Empty(t, v.explain("c"), "the cluster waits for something else")
 	v.ours = outcome{Status: noMajority}
 	require.Empty(t, v.explain("c"), "a majority should be able to vote")
+}
+
+func TestOnlyANewMemberMayStartWithAnotherToken(t *testing.T) {
+	usual := settings{state: "existing", others: ",a=http://10.0.0.1:2380", dir: "b"}
+	added := &machine{usual: usual, unseen: true}
+	require.True(t, added.takesToken(usual))
+	require.False(t, (&machine{usual: usual}).takesToken(usual), "it has shown data of the cluster")
+	require.False(t, added.takesToken(settings{state: "new", others: usual.others, dir: usual.dir}), "it may create a cluster")
+	require.False(t, added.takesToken(settings{state: usual.state, dir: usual.dir}), "it lists no peer")
+	require.False(t, added.takesToken(settings{state: usual.state, others: usual.others, dir: "other"}), "it is an impostor")
 }
 
 func TestADirectoryIsBarredOnlyForItsReasons(t *testing.T) {

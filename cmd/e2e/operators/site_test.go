@@ -176,6 +176,13 @@ func (m *machine) isRunning() bool { return m.client != nil && m.process.Running
 // isReachable reports whether other machines can talk to a process on m.
 func (m *machine) isReachable() bool { return m.isRunning() && !m.frozen && !m.cut }
 
+// takesToken reports whether a start may ignore its token. A new member is recognized by its peer URL, and takes the
+// token from the peers that it lists, as with etcd. The test cannot observe when the cluster records the member's
+// disk, so the member counts as new until it has served a read.
+func (m *machine) takesToken(with settings) bool {
+	return m.unseen && with.state == "existing" && with.others == m.usual.others && with.dir == m.usual.dir
+}
+
 // launch replaces the process of m.
 func (s *site) launch(m *machine, with settings) {
 	s.kill(m)
@@ -184,10 +191,8 @@ func (s *site) launch(m *machine, with settings) {
 	if m.member && m.unseen && with.name != m.usual.name {
 		m.firstName = with.name
 	}
-	// A new member is recognized by its peer URL, and takes the token from the peers that it lists, as with etcd.
-	takesToken := m.unseen && with.state == "existing" && with.others == m.usual.others && with.dir == m.usual.dir
 	// With another name and no peers, nothing in the flags refers to the cluster.
-	refersToCluster := (with.token == ownToken || takesToken) && (with.name == m.usual.name || with.others != "")
+	refersToCluster := (with.token == ownToken || m.takesToken(with)) && (with.name == m.usual.name || with.others != "")
 	s.ledger.noteStart(with.dir, (m.member || m.invited) && refersToCluster)
 	cmd := m.Command("/", harness.NamedEtcd(s.t, s.running), s.flags(m, with)...)
 	m.process = harness.StartProcess(s.t, cmd, filepath.Join(s.dir, m.id+".log"))
