@@ -95,6 +95,12 @@ func TestPublishAcceptsOnlyTheCodeThatPassedTheGate(t *testing.T) {
 	r.fails(check, "v1.2.3 "+notPassed)
 }
 
+// "make tla" rewrites a tracked file even if its contents stay the same.
+func TestCodeHashIgnoresModificationTimes(t *testing.T) {
+	r := newRepository(t)
+	require.Equal(t, r.succeeds(".ci/code-hash HEAD"), r.succeeds("touch -t 200101010000 .gitignore && .ci/code-hash"))
+}
+
 func TestGateRecordsNothingUnlessAllOfItPassesOnOneCommit(t *testing.T) {
 	r := newRepository(t)
 	r.fails(gate+" true", "takes no commands")
