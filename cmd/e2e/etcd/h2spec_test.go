@@ -32,11 +32,20 @@ var knownH2specFailures = map[string]string{
 	wrongLength + "the sum of the multiple DATA frames payload length":               unreadBody,
 }
 
+// racingH2specCases holds the cases that violate the protocol in the middle of a request. The handler of /version may
+// respond before that frame arrives. The port then resets the stream with NO_ERROR, and must ignore the frame. Each
+// value is the frame that h2spec reports in that event.
+var racingH2specCases = map[string]string{
+	"http2/5.1: closed: Sends a DATA frame after sending RST_STREAM frame":    endOfResponse,
+	"http2/5.1: closed: Sends a HEADERS frame after sending RST_STREAM frame": endOfResponse,
+
+	"http2/6.9.1: Sends multiple WINDOW_UPDATE frames increasing the flow control window to above 2^31-1 on a stream": "RST_STREAM Frame (length:4",
+}
+
 const (
 	wrongLength = `http2/8.1.2.6: Sends a HEADERS frame with the "content-length" header field which does not equal `
 
-	// streamOverflow races with the response to its request, after which the port resets the stream with NO_ERROR.
-	streamOverflow = "http2/6.9.1: Sends multiple WINDOW_UPDATE frames increasing the flow control window to above 2^31-1 on a stream"
+	endOfResponse = "DATA Frame (length:0, flags:0x01, stream_id:1)"
 
 	lateTrailer = "the port treats the frame as the late trailer of a closed stream, and keeps the connection"
 	unreadBody  = "the length is checked when a handler reads the body, which that of /version never does"
@@ -73,11 +82,12 @@ func TestEtcdPortPassesH2spec(t *testing.T) {
 	for _, one := range report.Cases {
 		name := one.Section + ": " + one.Description
 		problem := cmp.Or(one.Failure, one.Error, one.Skipped)
+		earlyResponse, races := racingH2specCases[name]
 		switch reason, known := knownH2specFailures[name]; {
 		case problem == nil:
 			passed++
-		case name == streamOverflow && strings.Contains(*problem, "RST_STREAM Frame (length:4"):
-			t.Logf("case %q is inconclusive, because the stream was reset for another reason first", name)
+		case races && strings.Contains(*problem, earlyResponse):
+			t.Logf("case %q is inconclusive, because the response had already ended", name)
 		case known:
 			t.Logf("known failure %q: %s", name, reason)
 		default:

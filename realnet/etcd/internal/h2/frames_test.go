@@ -142,6 +142,16 @@ func TestFrames_DataAfterTheEndOfARequestIsAnErrorUnlessTheServerHasResetIt(t *t
 	require.Equal(t, http2.ErrCodeStreamClosed, reset.ErrCode)
 }
 
+func TestFrames_APartOfARequestThatTheClientHasResetIsAnError(t *testing.T) {
+	t.Parallel()
+	p := newPort(t)
+	for _, late := range [][]byte{frame(dataFrame, endStreamFlag, 1, nil), frame(headersFrame, endStreamFlag|endHeadersFlag, 1, nil)} {
+		raw := newRawPeer(p)
+		raw.Send(callHeaders(1, pb.KV_Put_FullMethodName), appendFrame(nil, http2.FrameRSTStream, 1, uint32(http2.ErrCodeCancel)), late)
+		require.Equal(t, http2.ErrCodeStreamClosed, await[*http2.RSTStreamFrame](raw).ErrCode)
+	}
+}
+
 func TestFrames_AViolationIsReportedWithGOAWAY(t *testing.T) {
 	t.Parallel()
 	p := newPort(t)
