@@ -116,12 +116,13 @@ func (k MessageKind) carriesClock() bool {
 	return k == KindPromise || k == KindHeartbeatReply || k == KindRenew || k == KindReportReply
 }
 
-// Timely reports whether msg is a Promise for this node's current campaign, or a HeartbeatReply to a
-// heartbeat that this node has sent within the last lease period.
+// Timely reports whether msg is a Promise for a campaign of this node that has not timed out, or a HeartbeatReply
+// to a heartbeat that this node has sent within the last lease period.
 func (n *Node) Timely(now Time, msg Message) bool {
 	switch m := msg.(type) {
 	case *Promise:
-		return m.B == n.proposer.ballot && n.proposer.role == RoleCandidate
+		// A candidate that was paused receives its queued promises before the Tick that ends its campaign.
+		return m.B == n.proposer.ballot && n.proposer.role == RoleCandidate && now < n.election.deadline
 	case *HeartbeatReply:
 		r := &n.lease.rounds[m.Round%leaseRounds]
 		return m.B == n.proposer.ballot && m.Round != 0 && r.round == m.Round && now.Sub(r.sentAt) <= n.cfg.LeasePeriod

@@ -239,6 +239,19 @@ func TestClock_LateRepliesAreNotUsedAsReadings(t *testing.T) {
 	b.requireStampError(0)
 }
 
+func TestClock_APromiseThatWaitedDuringAPauseIsNotUsedAsAReading(t *testing.T) {
+	b := newClockBench(t, 0, 0, 0)
+	b.kill(b.master())
+	b.until("a promise", func() bool { return len(b.inMail(core.KindPromise)) > 0 })
+	promise := b.inMail(core.KindPromise)[0]
+	candidate := b.nodes[promise.To]
+	b.now = b.now.Add(maxStep / 2)
+	b.setClock(int(promise.To), time.Hour) // the candidate's own clock cannot contradict the promise
+	candidate.Deliver(b.now, promise)
+	candidate.clock.tick(b.now)
+	require.InDelta(t, 0, candidate.clock.logTime(b.now).Sub(b.trueTime()).Seconds(), 0.1)
+}
+
 func TestClock_RenewalsThatWaitedDuringAPauseCauseNoWarning(t *testing.T) {
 	b := newClockBench(t, 0, 0, 0)
 	m := b.master()
