@@ -76,7 +76,19 @@ func openJournal(d disk.Disk, freeze int) *journal {
 		}
 	}
 	j.owner = j.kept.Owner
+	if j.At > 0 {
+		j.recordDigest()
+	}
 	return j
+}
+
+func (j *journal) recordDigest() {
+	m := core.Digest{Instance: j.At, Kind: core.DigestChain}
+	m.Sum[0] = byte(len(j.Updates))
+	if j.spoil {
+		m.Sum[1] = 1
+	}
+	j.marks = append(j.marks, m)
 }
 
 func slotName(k int) string { return fmt.Sprintf("state.%d", k) }
@@ -155,12 +167,7 @@ func (j *journal) Apply(t core.Transition, _ bool) ([]any, error) {
 		j.since++
 		j.active++
 	}
-	m := core.Digest{Instance: i, Kind: core.DigestChain}
-	m.Sum[0] = byte(len(j.Updates))
-	if j.spoil {
-		m.Sum[1] = 1
-	}
-	j.marks = append(j.marks, m)
+	j.recordDigest()
 	if t.Value.Kind() == core.KindCheckpoint || j.freeze > 0 && j.since >= j.freeze {
 		j.freezeNow()
 	}

@@ -228,6 +228,16 @@ func (b *bench) restartIdle(k int) {
 	b.pass(3 * time.Second)
 }
 
+func TestRepair_TheDigestsOfAnIdleNodeAreComparedAfterARestart(t *testing.T) {
+	b := newBench(t, 3)
+	m := b.elect()
+	b.write(m, 0, 3)
+	follower := (m + 1) % 3
+	b.restartIdle(follower)
+	chains, _ := b.nodes[follower].node.Compared()
+	require.Positive(t, chains)
+}
+
 func TestRepair_TheLogOfAnIdleNodeIsRepairedAfterARestart(t *testing.T) {
 	for name, checkpointsHelp := range map[string]bool{"with a checkpoint": true, "with a snapshot": false} {
 		t.Run(name, func(t *testing.T) {
