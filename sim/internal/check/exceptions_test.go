@@ -275,6 +275,16 @@ func expireDuringCatchUp(m *node, segment int, earlier, recent core.Instance) *o
 	return nil
 }
 
+// addAgain removes a follower of the master m, adds it again, and returns it.
+func addAgain(s *stage.Stage, m *node) *node {
+	follower := s.Others(m.Node)[0]
+	for _, op := range []core.MemberOp{core.MemberOpRemove, core.MemberOpAdd} {
+		s.ChangeMembers(follower.NewMemberChange(op, nil))
+		s.Until("the change", 50, func() bool { return s.Nemesis.PendingChange == nil })
+	}
+	return inspect(follower)
+}
+
 // onStage returns a case whose histories start with the master of a new cluster.
 func onStage(e *exception.Exception, limit, message string, nodes int,
 	run func(s *stage.Stage, m *node, within bool) *oracle.Violation) oracle.ExceptionCase {
@@ -403,6 +413,27 @@ var exceptionCases = []oracle.ExceptionCase{
 			s.Crash(n)
 			s.RunUntil(s.Now + 2*recoveryTime(s.World))
 			return nil
+		}),
+	onStage(exception.ReusedName, "the log records disks", "exits as a removed member", 3,
+		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
+			n := addAgain(s, m)
+			n.ClusterVersion = oracle.Pick[byte](within, config.PlacesVersion-1, config.PlacesVersion)
+			n.Ledger.Last = 1
+			return n.checkRemovalIsTrue()
+		}),
+	onStage(exception.ReusedName, "the log holds the admission", "exits as a removed member", 3,
+		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
+			n := addAgain(s, m)
+			n.ClusterVersion = config.PlacesVersion - 1
+			n.Ledger.Last = n.Truth.Log.AddedAgainAt(n.Name()) - oracle.Pick[core.Instance](within, 1, 0)
+			return n.checkRemovalIsTrue()
+		}),
+	onStage(exception.ReusedName, "the name is not reused", "exits as a removed member", 3,
+		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
+			n := oracle.Pick(within, addAgain(s, m), m)
+			n.ClusterVersion = config.PlacesVersion - 1
+			n.Ledger.Last = 1
+			return n.checkRemovalIsTrue()
 		}),
 	onStage(exception.TinyFetches, "the segments are larger", "did not recover", 1,
 		func(_ *stage.Stage, m *node, within bool) *oracle.Violation {

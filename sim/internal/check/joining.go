@@ -6,6 +6,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
@@ -109,6 +110,9 @@ func checkNotListed(step *oracle.MembershipStep, name string, disks []wrongDisk)
 func (n *node) checkRemovalIsTrue() *oracle.Violation {
 	g := n.Truth.Log
 	if n.StandIn != nil || g.RemovedFrom(n.Seat) != 0 {
+		return nil
+	}
+	if n.W.Exceptions.Waive(exception.ReusedName, n.ClusterVersion < config.PlacesVersion && n.Ledger.Last < g.AddedAgainAt(n.Name())) {
 		return nil
 	}
 	return oracle.Violated("true-removal", "n%d exits as a removed member, but the members are %s", n.Seat, g.Listed())

@@ -247,3 +247,14 @@ var (
 		Reason: "Every update would wait for that datacentre if the absent voter counted towards the size of the cluster.",
 	})
 )
+
+// Exceptions for changes of the members.
+var (
+	ReusedName = define(Exception{
+		Name:   "reused-name",
+		Checks: []string{"true-removal"},
+		Rule:   "A node exits as a removed member only if it has been removed.",
+		Period: "A new member with the name of a removed one, while its log precedes both its admission and protocol version 9.",
+		Reason: "Such a log does not record disks. A node that has copied it from an outdated peer cannot tell itself from the removed member.",
+	})
+)

@@ -63,6 +63,18 @@ func (g *ChosenLog) removalsAfter(i core.Instance) (count int) {
 // was added again.
 func (g *ChosenLog) RemovedFrom(seat core.Seat) core.Instance { return g.removedFrom[seat] }
 
+// AddedAgainAt returns the last instance that has added a member with the name of a removed one, or 0 if there is none.
+func (g *ChosenLog) AddedAgainAt(name string) (last core.Instance) {
+	removed := false
+	for _, s := range g.MembershipSteps(0) {
+		if removed && s.Old.Find(name) == nil && s.Next.Find(name) != nil {
+			last = s.Next.Instance
+		}
+		removed = removed || s.Removes(name)
+	}
+	return last
+}
+
 // RecordedAt reports whether the membership after instance i, which must be chosen, lists the disk.
 func (g *ChosenLog) RecordedAt(disk core.Incarnation, i core.Instance) bool {
 	return ListsDisk(g.orInitial(g.InForce(i).Members), disk)
