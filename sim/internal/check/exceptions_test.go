@@ -428,6 +428,14 @@ var exceptionCases = []oracle.ExceptionCase{
 			n.Ledger.Last = n.Truth.Log.AddedAgainAt(n.Name()) - oracle.Pick[core.Instance](within, 1, 0)
 			return n.checkRemovalIsTrue()
 		}),
+	onStage(exception.ReusedName, "the log is empty", "exits as a removed member", 3,
+		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
+			n := addAgain(s, m)
+			n.ClusterVersion = config.PlacesVersion - 1
+			n.Ledger.Last = 0
+			n.Ledger.Genesis = oracle.Pick(within, n.Ledger.Genesis, nil)
+			return n.checkRemovalIsTrue()
+		}),
 	onStage(exception.ReusedName, "the name is not reused", "exits as a removed member", 3,
 		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
 			n := oracle.Pick(within, addAgain(s, m), m)

@@ -112,7 +112,8 @@ func (n *node) checkRemovalIsTrue() *oracle.Violation {
 	if n.StandIn != nil || g.RemovedFrom(n.Seat) != 0 {
 		return nil
 	}
-	if n.W.Exceptions.Waive(exception.ReusedName, n.ClusterVersion < config.PlacesVersion && n.Ledger.Last < g.AddedAgainAt(n.Name())) {
+	hasOldLog := n.Ledger.Genesis != nil && n.ClusterVersion < config.PlacesVersion
+	if n.W.Exceptions.Waive(exception.ReusedName, hasOldLog && n.Ledger.Last < g.AddedAgainAt(n.Name())) {
 		return nil
 	}
 	return oracle.Violated("true-removal", "n%d exits as a removed member, but the members are %s", n.Seat, g.Listed())
