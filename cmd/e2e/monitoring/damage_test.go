@@ -24,13 +24,19 @@ import (
 
 func (c *target) victimStore() string { return filepath.Join(c.victimHome(), victim+".db") }
 
-// moveStore moves the victim's store file away. A directory in the place of the temporary file keeps
-// the victim from writing the store again.
+// moveStore moves the victim's store file away. Directories in the place of the temporary files keep
+// the victim from replacing it with a copy, with a replay of its log, or with a snapshot.
 func moveStore(t *testing.T, c *target) {
-	obstacle := c.victimStore() + ".new.part"
-	require.NoError(t, os.Mkdir(obstacle, 0o700))
+	for _, suffix := range []string{".new.part", ".replay.part", ".part"} {
+		obstruct(t, c.victimStore()+suffix)
+	}
 	require.NoError(t, os.Rename(c.victimStore(), c.victimStore()+".moved"))
-	t.Cleanup(func() { assert.NoError(t, os.Remove(obstacle)) })
+}
+
+// obstruct creates a directory at path until the test ends. It is not empty, so that a node cannot remove it.
+func obstruct(t *testing.T, path string) {
+	require.NoError(t, os.MkdirAll(filepath.Join(path, "entry"), 0o700))
+	t.Cleanup(func() { assert.NoError(t, os.RemoveAll(path)) })
 }
 
 // blockSnapshot removes the log entries that the victim has missed, so that it needs a snapshot. A
@@ -51,9 +57,7 @@ func blockSnapshot(t *testing.T, c *target) {
 			return errors.Join(err, statusErr)
 		}))
 	}
-	obstacle := c.victimStore() + ".part"
-	require.NoError(t, os.MkdirAll(filepath.Join(obstacle, "entry"), 0o700))
-	t.Cleanup(func() { assert.NoError(t, os.RemoveAll(obstacle)) })
+	obstruct(t, c.victimStore()+".part")
 	require.NoError(t, c.Start(victim))
 }
 
