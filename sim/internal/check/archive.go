@@ -177,6 +177,14 @@ func (n *node) noteLogRead(env *core.Envelope) {
 	}
 }
 
+// noteInterruptedInstall records a snapshot that the previous process installed just before it crashed, and so
+// never reported.
+func (n *node) noteInterruptedInstall() {
+	if i, _ := n.Machine.Checkpoints(); n.Machine.Installed() && !n.Ledger.HeldChosen(i, n.Truth.Log) {
+		n.archiving.installedThrough = max(n.archiving.installedThrough, i)
+	}
+}
+
 // checkNewTimeline checks a master that is about to write the named object, if that starts a timeline.
 // There is nothing to check if the previous timeline cannot be continued at all.
 func (n *node) checkNewTimeline(name string) *oracle.Violation {

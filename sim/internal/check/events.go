@@ -72,6 +72,7 @@ func (c *Checker) Started(of *cluster.Node) {
 	commit := n.checkRestart()
 	n.reads.recoveredCommit = commit
 	n.noteRestart()
+	n.noteInterruptedInstall()
 	n.checkRecovered("its disk")
 	n.recordDurable()
 	c.w.Report(n.Truth.Commits.Observed(n.Seat, commit))
