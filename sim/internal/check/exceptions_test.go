@@ -780,3 +780,37 @@ func TestDamageEndsWithTheRepair(t *testing.T) {
 		require.Equal(t, !scrubs, n.Damaged)
 	}
 }
+
+func TestInterruptedInstall_ExcusesOnlyASnapshotWithAnEntryThatTheNodeNeverHeld(t *testing.T) {
+	o := stage.Options(3)
+	o.MaxEntries = 8
+	o.FreezeEntries = 20
+	o.Retain = 0
+	o.Hold = 1
+	s := newStage(o)
+	master := s.Boot()
+	away := s.Others(master)[0]
+	s.LeaveBehind(away)
+	s.StartNode(away)
+	require.True(t, s.Until("a snapshot is installed", 100, func() bool { return s.Stats.Snapshots > 0 }), s.Problem)
+
+	// excusedThrough returns what the checks would record if the node started now, and had reported no snapshot before.
+	excusedThrough := func(of *cluster.Node) core.Instance {
+		n := inspect(of)
+		n.archiving.installedThrough = 0
+		n.noteInterruptedInstall()
+		return n.archiving.installedThrough
+	}
+	reported := inspect(away).archiving.installedThrough
+	require.Positive(t, reported)
+	require.Equal(t, reported, excusedThrough(away))
+
+	away.Ledger.Accepted = master.Ledger.Accepted
+	away.Ledger.Last = master.Ledger.Last
+	require.Zero(t, excusedThrough(away), "a node that has rebuilt its store from its own log is not excused")
+
+	checkpoint, _ := master.Machine.Checkpoints()
+	require.Positive(t, checkpoint)
+	master.Ledger.Accepted[checkpoint] = nil
+	require.Zero(t, excusedThrough(master), "a node with an ordinary checkpoint is not excused")
+}
