@@ -180,7 +180,7 @@ func (s *site) lose(m *machine) {
 
 // takeImage freezes the process during the copy, which then looks like the disk after a crash.
 func (s *site) takeImage(m *machine) {
-	m.saved = s.ledger.state(m.usual.dir)
+	m.saved = s.ledger.image(m.usual.dir)
 	if !m.frozen {
 		s.signal(m, syscall.SIGSTOP)
 		defer s.signal(m, syscall.SIGCONT)

@@ -42,6 +42,9 @@ var readings = []reading{
 	{regexp.MustCompile(`start ` + names + ` with unchanged directories .* otherwise with empty ones`), (*site).emptyListed},
 	{regexp.MustCompile(`decide which cluster to keep`), (*site).keepOriginalCluster},
 	{regexp.MustCompile(`restore (?:the same|one) snapshot on (?:every member|all members)`), (*site).restoreAgain},
+	{regexp.MustCompile(`stop all of its members and restore each of them`), func(s *site, st step, match []string) bool {
+		return slices.ContainsFunc(s.filter((*machine).isRunning), s.lacksRestoredUpdates) && s.restoreAgain(st, match)
+	}},
 	{regexp.MustCompile(`go back to etcd`), (*site).goBackToEtcd},
 	{regexp.MustCompile(`move (?:its|this node's|the) (?:files|director(?:y|ies)) (?:to a safe place|away)`), func(s *site, st step, _ []string) bool {
 		return s.startEmpty(st.Nodes)
@@ -157,7 +160,7 @@ func (s *site) recoverAsAdvised(st step, match []string) bool {
 		}
 	}
 	survivor := s.named(match[1:])
-	if len(survivor) == 0 {
+	if len(survivor) == 0 || s.lacksRestoredUpdates(survivor[0]) {
 		return false
 	}
 	if strings.Contains(st.Next, "stop all nodes") {
@@ -170,6 +173,24 @@ func (s *site) recoverAsAdvised(st step, match []string) bool {
 	}
 	s.ledger.keepOnly(s.ledger.state(survivor[0].usual.dir).holds)
 	return true
+}
+
+// lacksRestoredUpdates reports whether m has less data than a restored member that refuses to start beside it. That member's
+// error asks whether the running cluster has the operator's data, and the answer is then no.
+func (s *site) lacksRestoredUpdates(m *machine) bool {
+	refusal := "member " + m.usual.name + " already runs in an Arakoon cluster"
+	held := s.ledger.state(m.usual.dir).holds
+	for _, other := range s.wanted() {
+		if line := s.lastLine(other); !strings.Contains(line, refusal) || strings.Contains(line, "go back to etcd") {
+			continue
+		}
+		for key := range s.ledger.state(other.usual.dir).holds {
+			if !held[key] {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // keepOriginalCluster gives up the clusters that members have created by mistake. If there is none, both clusters descend

@@ -237,6 +237,18 @@ func TestTheLedgerExcusesALossOnlyForItsReasons(t *testing.T) {
 		}, ""},
 		{"an image beside two holders", all, func(l *ledger) { l.replace("a", &disk{outdated: true}) }, ""},
 		{"an image beside one holder", all[:2], func(l *ledger) { l.replace("a", &disk{outdated: true}) }, olderCopyVotes},
+		{"two images, of which one has since been removed", all, func(l *ledger) {
+			l.setVoters([]string{"a", "b", "d"}, true)
+			l.noteLocalRead("d", "d", l.state("b").holds)
+			l.replace("a", &disk{outdated: true, voters: all})
+			l.replace("c", &disk{outdated: true, voters: all})
+		}, olderCopyVotes},
+		{"one image that has since been removed, and one with the update", all, func(l *ledger) {
+			l.setVoters([]string{"a", "b", "d"}, true)
+			l.noteLocalRead("d", "d", l.state("b").holds)
+			l.replace("a", &disk{outdated: true, voters: all, holds: l.state("b").holds})
+			l.replace("c", &disk{outdated: true, voters: all})
+		}, ""},
 		{"a step of the advice", all, func(l *ledger) { l.forget("a"); l.forget("b") }, ""},
 		{"a choice against an update that contradicts nothing", all, func(l *ledger) { l.keepOnly(keys{"other": true}) }, ""},
 		{"a choice of a history that the update contradicts", all, func(l *ledger) {

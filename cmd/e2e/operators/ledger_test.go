@@ -41,6 +41,8 @@ type disk struct {
 	removed bool
 	// The field lacks holds the acknowledged updates that were missing from the last linearizable read.
 	lacks keys
+	// voters lists the directories of the voters at the time of the copy, if the directory is an image.
+	voters []string
 }
 
 func (d *disk) unrelated() bool { return d.foreign && !d.accidental }
@@ -90,6 +92,15 @@ func (l *ledger) state(dir string) *disk {
 	d := *l.disk(dir)
 	d.holds = maps.Clone(d.holds)
 	return &d
+}
+
+// image returns the knowledge about a copy of a directory that is taken now.
+func (l *ledger) image(dir string) *disk {
+	d := l.state(dir)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	d.voters = slices.Collect(maps.Keys(l.voters))
+	return d
 }
 
 // hasHistory reports whether a directory is known to hold updates of the cluster under test.
@@ -283,8 +294,28 @@ func (l *ledger) excuseFor(u *update) string {
 	case anyOutdated && 2*holders <= len(l.voters):
 		// The others can form a majority without the update, because the outdated one does not know what it has lost.
 		return olderCopyVotes
+	case l.imagesOutvote(u):
+		return olderCopyVotes
 	}
 	return ""
+}
+
+// imagesOutvote reports whether outdated images without the update form a majority of the voters that one of them knows.
+// Such images do not know of later removals.
+func (l *ledger) imagesOutvote(u *update) bool {
+	lacks := func(d *disk) bool { return d != nil && d.outdated && d.voters != nil && !d.holds[u.key] }
+	for _, d := range l.disks {
+		lacking := 0
+		for _, dir := range d.voters {
+			if lacks(l.disks[dir]) {
+				lacking++
+			}
+		}
+		if lacks(d) && 2*lacking > len(d.voters) {
+			return true
+		}
+	}
+	return false
 }
 
 // keepOnly records that the operator has chosen a history. The updates in kept must survive. Of the others, only those
