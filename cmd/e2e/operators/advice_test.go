@@ -41,11 +41,12 @@ var readings = []reading{
 	{regexp.MustCompile(`stop ` + names + `, move (?:its|their) directories to a safe place`), (*site).emptyListed},
 	{regexp.MustCompile(`start ` + names + ` with unchanged directories .* otherwise with empty ones`), (*site).emptyListed},
 	{regexp.MustCompile(`decide which cluster to keep`), (*site).keepOriginalCluster},
-	{regexp.MustCompile(`restore (?:the same|one) snapshot on (?:every member|all members)`), (*site).restoreAgain},
+	{regexp.MustCompile(`restore (?:the same snapshot|one snapshot|it) on (?:every member|all members)`), (*site).restoreAgain},
+	{regexp.MustCompile(`repeat etcdutl snapshot restore on each`), (*site).restoreAgain},
 	{regexp.MustCompile(`stop all of its members and restore each of them`), func(s *site, st step, match []string) bool {
 		return slices.ContainsFunc(s.filter((*machine).isRunning), s.lacksRestoredUpdates) && s.restoreAgain(st, match)
 	}},
-	{regexp.MustCompile(`go back to etcd`), (*site).goBackToEtcd},
+	{regexp.MustCompile(`go back to etcd|start etcd 3\.5 or later once more`), (*site).goBackToEtcd},
 	{regexp.MustCompile(`move (?:its|this node's|the) (?:files|director(?:y|ies)) (?:to a safe place|away)`), func(s *site, st step, _ []string) bool {
 		return s.startEmpty(st.Nodes)
 	}},
@@ -195,7 +196,7 @@ func (s *site) lacksRestoredUpdates(m *machine) bool {
 
 // keepOriginalCluster gives up the clusters that members have created by mistake. If there is none, both clusters descend
 // from the original one, and the operator keeps the one that status has described.
-func (s *site) keepOriginalCluster(st step, _ []string) bool {
+func (s *site) keepOriginalCluster(chosen step, _ []string) bool {
 	var names []string
 	for _, m := range s.wanted() {
 		if s.ledger.state(m.usual.dir).foreign {
@@ -203,7 +204,14 @@ func (s *site) keepOriginalCluster(st step, _ []string) bool {
 		}
 	}
 	if len(names) == 0 {
-		names = st.Nodes
+		// All nodes of the other cluster must stop together, or an emptied one would join it again.
+		names = slices.Clone(chosen.Nodes)
+		_, keptCluster, _ := strings.Cut(chosen.Summary, " and ")
+		for _, st := range s.status(s.members()...) {
+			if st.Next == chosen.Next && strings.HasSuffix(st.Summary, keptCluster) {
+				names = append(names, st.Nodes...)
+			}
+		}
 	}
 	return s.startEmpty(names)
 }
