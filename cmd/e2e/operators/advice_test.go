@@ -176,10 +176,10 @@ func (s *site) recoverAsAdvised(st step, match []string) bool {
 	return true
 }
 
-// lacksRestoredUpdates reports whether m has less data than a restored member that refuses to start beside it. That member's
-// error asks whether the running cluster has the operator's data, and the answer is then no.
+// lacksRestoredUpdates reports whether m has less data than a restored member that refuses to start beside a running
+// cluster. That member's error asks whether the cluster has the operator's data, and the answer is then no.
 func (s *site) lacksRestoredUpdates(m *machine) bool {
-	refusal := "member " + m.usual.name + " already runs in an Arakoon cluster"
+	const refusal = "already runs in an Arakoon cluster"
 	held := s.ledger.state(m.usual.dir).holds
 	for _, other := range s.wanted() {
 		if line := s.lastLine(other); !strings.Contains(line, refusal) || strings.Contains(line, "go back to etcd") {
