@@ -157,28 +157,41 @@ func (n *Node) hasAncestors() bool {
 	return n.identity.genesis != nil && len(n.identity.genesis.Ancestors) > 0
 }
 
-// contactFormerMembers probes the learners of a recovered cluster that have not reported recently.
-// Their machines may still run as members of the old cluster, without knowing this node's address.
-func (n *Node) contactFormerMembers() {
+// formerMembers returns the members of a recovered cluster whose machines may still run in the old cluster. These are
+// the learners, and the voters that were added in their absence (see absentVoter). Such a voter receives no heartbeat,
+// so a machine that sends no message itself would otherwise never learn of the recovery.
+func (n *Node) formerMembers() []Member {
 	if !n.hasAncestors() {
-		return
+		return nil
 	}
-	for _, l := range n.members.Learners {
-		if seat := n.SeatOf(l.Name); !n.hasApplicant(seat) {
+	former := slices.Clip(n.members.Learners)
+	for _, v := range n.members.Voters {
+		if v.Incarnation.IsZero() && slices.Contains(n.identity.genesis.Returning, v.Name) {
+			former = append(former, v)
+		}
+	}
+	return former
+}
+
+// contactFormerMembers probes the former members that have not reported recently, because they may not know this
+// node's address.
+func (n *Node) contactFormerMembers() {
+	for _, m := range n.formerMembers() {
+		if seat := n.SeatOf(m.Name); !n.hasApplicant(seat) {
 			n.send(seat, &Probe{ProcessID: n.cfg.ProcessID})
 		}
 	}
 }
 
-// inviteFormerMember sends the genesis to an empty learner of a recovered cluster that has responded
-// to a probe. That node asks only the voters in its configuration file, which may all be gone.
+// inviteFormerMember sends the genesis to an empty former member that has responded to a probe. That node asks only
+// the voters in its configuration file, which may all be gone.
 func (n *Node) inviteFormerMember(env *Envelope) {
 	m, ok := env.Msg.(*Identity)
 	empty := ok && m.Genesis == nil
-	if !empty || !n.hasAncestors() || n.Obsolete() || n.fromWrongAddress(env) {
+	if !empty || n.Obsolete() || n.fromWrongAddress(env) {
 		return
 	}
-	if findMember(n.members.Learners, n.NameOf(env.From)) != nil {
+	if findMember(n.formerMembers(), n.NameOf(env.From)) != nil {
 		n.sendGenesis(env)
 	}
 }

@@ -131,6 +131,20 @@ func TestFounding_AnUpdateNeedsAMajorityOfTheIntendedVoters(t *testing.T) {
 	c.until("all votes", 30*testLease, func() bool { return !slices.ContainsFunc(c.hosts, func(h *host) bool { return !h.node.votes() }) })
 }
 
+func TestFounding_AVoterThatWasAddedInItsAbsenceIsStillContacted(t *testing.T) {
+	c := forming(t, "a b c d")
+	absent := c.hosts[3]
+	absent.down = true
+	c.connectAll()
+	c.until("the service", 20*testLease, func() bool { return c.master() != nil })
+	require.NotNil(t, c.master().node.members.Voter("d"))
+
+	// Like the founder of an earlier cluster, the node only responds.
+	c.cut = func(from, _ Seat, m Message) bool { return c.hosts[from] == absent && m.Kind() == KindProbe }
+	c.newDisk(absent)
+	c.until("its vote", 30*testLease, func() bool { return absent.node.votes() })
+}
+
 func TestFounding_ALostDatacentreDoesNotBlockTheService(t *testing.T) {
 	c := forming(t, "a@x b@x c@x d@y e@y")
 	c.hosts[3].down = true
