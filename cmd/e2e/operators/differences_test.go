@@ -94,7 +94,7 @@ var differences = []difference{
 	{
 		reason:  "two histories stop the cluster, whereas etcd continues with a mixture or with one of them",
 		section: "Conflicting histories", after: []string{"roll-back", "recover"},
-		sign: regexp.MustCompile(`conflicting histories|A conflict has stopped it|It has yielded to another history|this node is fenced`),
+		sign: regexp.MustCompile(`conflicting histories|It has yielded to another history|this node is fenced`),
 	},
 	{
 		reason:  "a recovered cluster waits for a majority of its former voters, whereas --force-new-cluster removes them",
