@@ -161,7 +161,10 @@ func (s *site) recoverAsAdvised(st step, match []string) bool {
 		}
 	}
 	survivor := s.named(match[1:])
-	if len(survivor) == 0 || s.lacksRestoredUpdates(survivor[0]) {
+	if len(survivor) == 0 {
+		return false
+	}
+	if strings.Contains(st.Next, "follow the step in its log first") && s.lacksRestoredUpdates(survivor[0]) {
 		return false
 	}
 	if strings.Contains(st.Next, "stop all nodes") {

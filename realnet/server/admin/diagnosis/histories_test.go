@@ -224,6 +224,11 @@ func TestNoMaster_AdvisesARecoveryOnlyOnANodeWithData(t *testing.T) {
 	requireCritical(t, c.Verdict(), "no running node has the data.* member.etcd")
 }
 
+func TestNoMaster_TheErrorOfANodeThatRefusesToStartComesBeforeARecovery(t *testing.T) {
+	c := after(3, joined(0, original), down(1), down(2))
+	requireCritical(t, c.Verdict(), "follow the step in its log first.*stop a and run arakoon cluster recover")
+}
+
 func TestFindings_ANodeOutsideTheMembershipGetsTheStepsOfTheMembers(t *testing.T) {
 	withPorts := func(admin int) *Cluster {
 		c := healthy(3)

@@ -125,7 +125,10 @@ func (c *Cluster) majorityAdvice() remedy.Step {
 	if available+len(running)+len(missing) < c.membership().Needed {
 		return remedy.Do("find the disks that last voted (one may not be mounted). If they are lost, %s", c.recoveryAdvice())
 	}
-	return remedy.Do("bring back %s, %s its own disk. If that is impossible, %s",
+	// A node that refuses to start may hold more than any running one, for example a restored snapshot. Only its own
+	// error knows that, and a recovery from a running node would give those updates up.
+	return remedy.Do("bring back %s, %s its own disk. If a node refuses to start, follow the step in its log first, "+
+		"because it may have the newest data. If neither is possible, %s",
 		list(missing), pluralize(missing, "with", "each with"), c.recoveryAdvice())
 }
 
