@@ -273,6 +273,24 @@ func TestTheLedgerExcusesALossOnlyForItsReasons(t *testing.T) {
 
 const noMajority = "There is no master: 1 of 3 voters can vote"
 
+func TestOnlyAnUnfinishedConversionKeepsItsClusterInAnEmptiedDirectory(t *testing.T) {
+	for _, c := range []struct {
+		remainder disk
+		breach    bool
+	}{
+		{disk{}, true},
+		{disk{converting: true}, false},
+		{disk{converting: true, foreign: true}, true},
+	} {
+		l := newLedger()
+		u := l.newUpdate("a", "a")
+		l.replace("a", &c.remainder)
+		l.noteStart("a", false)
+		l.noteLocalRead("a", "a", keys{u.key: true})
+		require.Equal(t, c.breach, l.breaches[foreignData] != "", "%+v", c.remainder)
+	}
+}
+
 func TestADifferenceNeedsItsActionAndItsSign(t *testing.T) {
 	const accident = "a reports an incident: called by other cluster"
 	const unrecorded = "no configured address matches the log"

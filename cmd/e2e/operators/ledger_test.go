@@ -28,6 +28,8 @@ type disk struct {
 	// foreign is true if the operator has started the directory for another cluster, or although it was no member. It is
 	// final once the directory holds an update.
 	foreign bool
+	// converting is true if only the data of an unfinished conversion is left in the directory. That data decides foreign.
+	converting bool
 	// outdated is true if the directory may have forgotten an update or a vote, and does not know it. A linearizable
 	// read resets it.
 	outdated bool
@@ -113,7 +115,7 @@ func (l *ledger) hasHistory(dir string) bool {
 func (l *ledger) noteStart(dir string, intended bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if d := l.disk(dir); len(d.holds) == 0 {
+	if d := l.disk(dir); len(d.holds) == 0 && !d.converting {
 		d.foreign = !intended
 	}
 }

@@ -242,7 +242,12 @@ func (s *site) kill(m *machine) {
 func (s *site) empty(m *machine, part string) {
 	s.kill(m)
 	require.NoError(s.t, os.RemoveAll(filepath.Join(m.usual.dir, part)))
-	s.ledger.replace(m.usual.dir, &disk{})
+	remainder := &disk{}
+	// Until a conversion has finished, etcd's data is outside the directory member, and the node converts it again.
+	if _, err := os.Stat(filepath.Join(m.usual.dir, "CONVERSION")); err == nil {
+		remainder = &disk{converting: true, foreign: s.ledger.state(m.usual.dir).foreign}
+	}
+	s.ledger.replace(m.usual.dir, remainder)
 }
 
 // copyDir replaces the target directory by a copy of the source directory, which may be missing.
