@@ -196,8 +196,9 @@ var waitSteps = map[replica.WaitReason]remedy.Step{
 		"that keeps them. Otherwise stop it and move its directories to a safe place, since they may be the only copy of "+
 		"those updates (to read them, %s). It joins the recovered cluster when it is started with empty directories",
 		Status, readCopy),
-	replica.WaitRemoved: remedy.Do("shut it down once the change is complete, or run %s. If another machine has taken "+
-		"its name and has failed, run %s", AddMember("{node}"), promote("{node}")),
+	replica.WaitRemoved: remedy.Do("shut it down once the change is complete, or run %s. If it has just been added, "+
+		"check that it can reach the master. If another machine has taken its name and has failed, run %s",
+		AddMember("{node}"), promote("{node}")),
 	replica.WaitMisplaced: remedy.Do("compare --initial-cluster with %s. It must list every member, and this node at "+
 		"the same URL. If the member has moved, record its new URL with %s. If the URLs differ only in their spelling, "+
 		"restart the node",
