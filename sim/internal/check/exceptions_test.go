@@ -41,6 +41,23 @@ func TestFailedRead_ExcusesOnlyReadErrorsOfACorruptDisk(t *testing.T) {
 	require.False(t, n.ExcusesFailedRead(command.CodeNotFound))
 }
 
+func TestFaultyPeer_ExcusesOnlyAReservationThatAFaultyMasterHasNotAdmittedInTime(t *testing.T) {
+	s := newStage(stage.Options(3))
+	master := s.Boot()
+	l := inspect(master).checker.liveness
+	reservation := &core.Member{Address: "10.0.1.0"}
+	l.Deadline = s.Now - 1
+	s.Others(master)[0].Excluded = true
+	require.False(t, l.lacksAdmissionByFaultyMaster(reservation), "only a follower is faulty")
+
+	master.Excluded = true
+	require.True(t, l.lacksAdmissionByFaultyMaster(reservation))
+	require.False(t, l.lacksAdmissionByFaultyMaster(&core.Member{Name: "n3"}), "a member can catch up from a follower")
+	require.False(t, l.lacksAdmissionByFaultyMaster(nil))
+	l.Deadline = s.Now
+	require.False(t, l.lacksAdmissionByFaultyMaster(reservation), "the master may still admit the node")
+}
+
 func TestFailedRead_RequiresThatTheUpdateWasExecuted(t *testing.T) {
 	update := command.Encode(command.Replace{Key: "a"})
 	r := &cluster.Request{Encoded: update, Instance: 1}

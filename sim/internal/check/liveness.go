@@ -393,7 +393,9 @@ func (l *liveness) countUnrepaired() {
 func (l *liveness) required() []*node {
 	var all []*node
 	for _, n := range l.W.RequiredNodes() {
-		all = append(all, l.checker.node(n))
+		if !l.W.Exceptions.Waive(exception.FaultyPeer, l.lacksAdmissionByFaultyMaster(n.Place())) {
+			all = append(all, l.checker.node(n))
+		}
 	}
 	return all
 }

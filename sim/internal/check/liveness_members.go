@@ -38,11 +38,20 @@ func (l *liveness) unsettled() (lacks []string) {
 	if o := w.Nemesis.PendingChange; o != nil && (o.Op == core.MemberOpRemove || w.Named(o.Node.Name).MustRecover()) {
 		lacks = append(lacks, fmt.Sprintf("the request to %s has not completed: %s", o, o.Reason))
 	}
-	faultyMaster := slices.ContainsFunc(w.Nodes, func(n *cluster.Node) bool { return n.Excluded && n.IsMaster })
-	if lacks != nil && w.Exceptions.Waive(exception.FaultyPeer, faultyMaster) {
+	if lacks != nil && w.Exceptions.Waive(exception.FaultyPeer, l.hasFaultyMaster()) {
 		return nil
 	}
 	return lacks
+}
+
+func (l *liveness) hasFaultyMaster() bool {
+	return slices.ContainsFunc(l.W.Nodes, func(n *cluster.Node) bool { return n.Excluded && n.IsMaster })
+}
+
+// lacksAdmissionByFaultyMaster reports whether the place, which may be nil, is still a reservation after the deadline,
+// and the master stays faulty. Only the master admits a node at a reservation, and no peer sends it data before that.
+func (l *liveness) lacksAdmissionByFaultyMaster(place *core.Member) bool {
+	return place != nil && place.Name == "" && l.W.Now > l.Deadline && l.hasFaultyMaster()
 }
 
 func (n *node) unsettled() string {
