@@ -22,6 +22,7 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
+	"github.com/openvstorage/arakoon-go/sim/internal/simnet"
 	"github.com/openvstorage/arakoon-go/sim/internal/stage"
 	"github.com/openvstorage/arakoon-go/sim/internal/workload"
 )
@@ -47,15 +48,20 @@ func TestFaultyPeer_ExcusesOnlyAReservationThatAFaultyMasterHasNotAdmittedInTime
 	l := inspect(master).checker.liveness
 	reservation := &core.Member{Address: "10.0.1.0"}
 	l.Deadline = s.Now - 1
-	s.Others(master)[0].Excluded = true
-	require.False(t, l.lacksAdmissionByFaultyMaster(reservation), "only a follower is faulty")
+	joiner := s.Others(master)[0].Seat
+	other := s.Others(master)[1]
+	cut := simnet.Between("left out", core.SeatSet(0).With(joiner), master.Self())
+	s.Net.Begin(cut)
+	other.Excluded = true
+	require.False(t, l.lacksAdmissionByFaultyMaster(joiner, reservation), "only a follower is faulty")
 
 	master.Excluded = true
-	require.True(t, l.lacksAdmissionByFaultyMaster(reservation))
-	require.False(t, l.lacksAdmissionByFaultyMaster(&core.Member{Name: "n3"}), "a member can catch up from a follower")
-	require.False(t, l.lacksAdmissionByFaultyMaster(nil))
+	require.True(t, l.lacksAdmissionByFaultyMaster(joiner, reservation))
+	require.False(t, l.lacksAdmissionByFaultyMaster(other.Seat, reservation), "the fault does not affect that node")
+	require.False(t, l.lacksAdmissionByFaultyMaster(joiner, &core.Member{Name: "n3"}), "a member can catch up from a follower")
+	require.False(t, l.lacksAdmissionByFaultyMaster(joiner, nil))
 	l.Deadline = s.Now
-	require.False(t, l.lacksAdmissionByFaultyMaster(reservation), "the master may still admit the node")
+	require.False(t, l.lacksAdmissionByFaultyMaster(joiner, reservation), "the master may still admit the node")
 }
 
 func TestFailedRead_RequiresThatTheUpdateWasExecuted(t *testing.T) {

@@ -393,7 +393,7 @@ func (l *liveness) countUnrepaired() {
 func (l *liveness) required() []*node {
 	var all []*node
 	for _, n := range l.W.RequiredNodes() {
-		if !l.W.Exceptions.Waive(exception.FaultyPeer, l.lacksAdmissionByFaultyMaster(n.Place())) {
+		if !l.W.Exceptions.Waive(exception.FaultyPeer, l.lacksAdmissionByFaultyMaster(n.Seat, n.Place())) {
 			all = append(all, l.checker.node(n))
 		}
 	}

@@ -38,20 +38,24 @@ func (l *liveness) unsettled() (lacks []string) {
 	if o := w.Nemesis.PendingChange; o != nil && (o.Op == core.MemberOpRemove || w.Named(o.Node.Name).MustRecover()) {
 		lacks = append(lacks, fmt.Sprintf("the request to %s has not completed: %s", o, o.Reason))
 	}
-	if lacks != nil && w.Exceptions.Waive(exception.FaultyPeer, l.hasFaultyMaster()) {
+	faultyMaster := slices.ContainsFunc(w.Nodes, func(n *cluster.Node) bool { return n.Excluded && n.IsMaster })
+	if lacks != nil && w.Exceptions.Waive(exception.FaultyPeer, faultyMaster) {
 		return nil
 	}
 	return lacks
 }
 
-func (l *liveness) hasFaultyMaster() bool {
-	return slices.ContainsFunc(l.W.Nodes, func(n *cluster.Node) bool { return n.Excluded && n.IsMaster })
-}
-
-// lacksAdmissionByFaultyMaster reports whether the place, which may be nil, is still a reservation after the deadline,
-// and the master stays faulty. Only the master admits a node at a reservation, and no peer sends it data before that.
-func (l *liveness) lacksAdmissionByFaultyMaster(place *core.Member) bool {
-	return place != nil && place.Name == "" && l.W.Now > l.Deadline && l.hasFaultyMaster()
+// lacksAdmissionByFaultyMaster reports whether the place of a node, which may be nil, is still a reservation after the
+// deadline, and the master has a permanent fault that affects its links with that node. Only the master admits a node
+// at a reservation, and no peer sends it data before that.
+func (l *liveness) lacksAdmissionByFaultyMaster(seat core.Seat, place *core.Member) bool {
+	w := l.W
+	if place == nil || place.Name != "" || w.Now <= l.Deadline {
+		return false
+	}
+	return slices.ContainsFunc(w.Nodes, func(n *cluster.Node) bool {
+		return n.Excluded && n.IsMaster && (w.Net.Impaired(n.Seat, seat) || w.Net.Impaired(seat, n.Seat))
+	})
 }
 
 func (n *node) unsettled() string {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/frame"
@@ -279,6 +280,13 @@ func (net *Network) Broken(seat core.Seat) bool {
 		}
 	}
 	return true
+}
+
+// Impaired reports whether a fault drops some or all of the messages that one node sends to another.
+func (net *Network) Impaired(from, to core.Seat) bool {
+	l := &net.Links[from][to]
+	until := max(l.SmallMTUUntil, slices.Max(l.BlockedUntil[:]))
+	return net.Cuts[from][to] > 0 || l.Broken || net.run.Now() < until
 }
 
 // stream is an io.Reader over the bytes received on a connection.
