@@ -351,6 +351,10 @@ func (d *Disaster) restoreWhenIdle(most core.SeatSet, images []Image) {
 		return
 	}
 	w.TookEffect(d.cause)
+	// The delayed return of a machine that an earlier disaster has lost may have started one of the nodes again.
+	for _, n := range w.NodesIn(most) {
+		n.keepDown("its disk is about to be rolled back")
+	}
 	w.RollBack(images...)
 	w.release(w.Seats())
 	away := int64(w.Opts.Lease) + d.span(PartAway)
@@ -388,6 +392,9 @@ func (w *World) RollBack(images ...Image) {
 	w.Counts[config.FaultRollbackMost]++
 	for _, image := range images {
 		n := image.node
+		if n.Up {
+			panic("sim: the disk of " + n.Name() + " is rolled back under a running process")
+		}
 		w.Line(trace.Disk, n.Id(), "disk rolled back to instance %d from instance %d", image.Ledger.Last, n.Ledger.Last)
 		image.Ledger.RolledBack = true
 		image.Ledger.HeldAtRollback = nil
