@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/rare"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
@@ -264,6 +265,32 @@ func TestWatch_ProgressComesAfterEveryEventBelowIt(t *testing.T) {
 	late := c.watch(conn)
 	late.create(&pb.WatchCreateRequest{Key: []byte("k"), StartRevision: 2})
 	require.Equal(t, newest, late.next().CompactRevision)
+}
+
+func TestWatch_ProgressRequestEndsAlthoughAWatcherIsAheadOfTheNode(t *testing.T) {
+	t.Parallel()
+	var steps atomic.Int64
+	oneResponsePerRound := rare.New(func(site rare.Site) int64 {
+		if site != rare.WatchRound {
+			return 0
+		}
+		steps.Add(1)
+		return 1
+	})
+	c := newCluster(t, 1, guard.Limits{}, func(cfg *server.Config) { cfg.Environment.Rare = oneResponsePerRound })
+	w := c.watch(c.dial(0, "root"))
+	for range 2 {
+		w.create(&pb.WatchCreateRequest{Key: []byte("ahead"), StartRevision: 100, ProgressNotify: true})
+	}
+	w.create(&pb.WatchCreateRequest{Key: []byte("quiet"), ProgressNotify: true})
+	w.next() // from now on, the first two watchers are due for a notification that they cannot get
+
+	before := steps.Load()
+	require.NoError(t, w.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{ProgressRequest: &pb.WatchProgressRequest{}}}))
+	w.next()
+	w.next()
+	// Each progress interval takes fewer than 20 steps, so the test would have to stall for many seconds to exceed this.
+	require.Less(t, steps.Load()-before, int64(5000), "the stream repeats its rounds without waiting")
 }
 
 func TestDrain_EndsTheStreamsAndLetsShortCallsFinish(t *testing.T) {

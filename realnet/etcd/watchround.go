@@ -189,6 +189,13 @@ type watchRead struct {
 	denied bool
 }
 
+// yieldsResponse reports whether the read of w is sent to the client. A progress notification stays due
+// while the watcher is ahead of this node.
+func (read watchRead) yieldsResponse(w *watcher) bool {
+	batch := read.batch
+	return read.denied || batch.Compacted != 0 || len(batch.Events) > 0 || w.progressDue && batch.Progress != 0
+}
+
 // runRound reads and sends the responses of a round, and releases its claim.
 func (ws *watchStream) runRound(r *round) (err error) {
 	_, refused := ws.caller.account.Read(ws.ctx, 0, func(m *guard.Meter) { err = ws.attempt(r, m) })
@@ -256,7 +263,9 @@ func (ws *watchStream) attempt(r *round, m *guard.Meter) error {
 		if read.batch.Needs > 0 {
 			break
 		}
-		if read.denied || read.batch.Compacted != 0 || len(read.batch.Events) > 0 || w.progressDue {
+		// Only a response may fill the round. A progress request starts new rounds until one of them has
+		// read every watcher, so it would never end if watchers without a response could fill each round.
+		if read.yieldsResponse(w) {
 			r.used += watchResponseBytes + read.batch.Bytes
 		}
 	}
@@ -339,7 +348,7 @@ func (ws *watchStream) appendResponses(responses []*pb.WatchResponse, w *watcher
 		response := ws.cancel(w, 0) // etcd's header has no revision here
 		response.CompactRevision = batch.Compacted
 		return append(responses, response)
-	case len(batch.Events) == 0 && (!w.progressDue || batch.Progress == 0):
+	case !read.yieldsResponse(w):
 		return responses
 	}
 	w.sentEvents = len(batch.Events) > 0
