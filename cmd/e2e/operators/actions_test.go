@@ -200,6 +200,7 @@ func (s *site) rollBack(machines ...*machine) error {
 	image.outdated = true
 	image.established = false // the others may notice that it is older, and then withdraw its vote
 	s.ledger.replace(m.usual.dir, &image)
+	s.ledger.noteOlderState(image.removals)
 	return nil
 }
 
@@ -267,7 +268,7 @@ func (s *site) add(m *machine, name string, learner bool) error {
 	m.invited = true
 	m.unseen = true
 	m.firstName = ""
-	s.ledger.noteStart(m.usual.dir, true) // its process may be waiting already
+	s.ledger.noteStart(m.usual.dir, true, true) // its process may be waiting already
 	return s.changeMember(m, func(ctx context.Context, cluster pb.ClusterClient, entry *pb.Member) (err error) {
 		if entry == nil {
 			_, err = cluster.MemberAdd(ctx, &pb.MemberAddRequest{PeerURLs: []string{s.url(m, m.usual.port)}, IsLearner: learner})
@@ -402,6 +403,7 @@ func (s *site) recover(machines ...*machine) error {
 		}
 	}
 	s.ledger.replace(m.usual.dir, &disk{holds: s.ledger.state(m.usual.dir).holds, outdated: true})
+	s.ledger.noteOlderState(0) // the survivor may have missed any removal
 	s.launch(m, flags)
 	return nil
 }

@@ -285,9 +285,42 @@ func TestOnlyAnUnfinishedConversionKeepsItsClusterInAnEmptiedDirectory(t *testin
 		l := newLedger()
 		u := l.newUpdate("a", "a")
 		l.replace("a", &c.remainder)
-		l.noteStart("a", false)
+		l.noteStart("a", true, false)
 		l.noteLocalRead("a", "a", keys{u.key: true})
 		require.Equal(t, c.breach, l.breaches[foreignData] != "", "%+v", c.remainder)
+	}
+}
+
+func TestOnlyAnOlderStateMayTakeARemovedMemberBack(t *testing.T) {
+	for _, c := range []struct {
+		actions string
+		breach  bool
+	}{
+		{"copy remove roll-back start", false},
+		{"copy remove start roll-back", false},
+		{"copy remove start", true},
+		{"remove copy roll-back start", true},
+		{"copy roll-back start", true},
+		{"copy remove roll-back remove start", true},
+		{"copy remove roll-back start-for-another-cluster", true},
+		{"copy remove start serve-alone roll-back", true},
+	} {
+		l := newLedger()
+		u := l.newUpdate("a", "a")
+		var image *disk
+		actions := map[string]func(){
+			"copy":                      func() { image = l.image("a") },
+			"remove":                    func() { l.noteRemoval("d") },
+			"roll-back":                 func() { l.noteOlderState(image.removals) },
+			"start":                     func() { l.noteStart("d", true, false) },
+			"start-for-another-cluster": func() { l.noteStart("d", false, false) },
+			"serve-alone":               func() { l.noteLocalRead("d", "d", keys{l.newUpdate("d", "d").key: true}) },
+		}
+		for action := range strings.FieldsSeq(c.actions) {
+			actions[action]()
+		}
+		l.noteLocalRead("d", "d", keys{u.key: true})
+		require.Equal(t, c.breach, l.breaches[foreignData] != "", c.actions)
 	}
 }
 

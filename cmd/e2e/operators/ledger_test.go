@@ -28,6 +28,8 @@ type disk struct {
 	// foreign is true if the operator has started the directory for another cluster, or although it was no member. It is
 	// final once the directory holds an update.
 	foreign bool
+	// uninvited is true if the directory is foreign only because its machine was no member at the last start.
+	uninvited bool
 	// converting is true if only the data of an unfinished conversion is left in the directory. That data decides foreign.
 	converting bool
 	// outdated is true if the directory may have forgotten an update or a vote, and does not know it. A linearizable
@@ -45,6 +47,8 @@ type disk struct {
 	lacks keys
 	// voters lists the directories of the voters at the time of the copy, if the directory is an image.
 	voters []string
+	// removals is the number of members that had been removed at the time of the copy, if the directory is an image.
+	removals int
 }
 
 func (d *disk) unrelated() bool { return d.foreign && !d.accidental }
@@ -72,12 +76,16 @@ type ledger struct {
 	disks   map[string]*disk
 	voters  map[string]bool // an entry is false for a voter that was added, and may not have its vote yet
 
+	removals []string        // the directories of the removed members, in the order of their removal
+	undone   map[string]bool // those of them that may be members again, because the cluster has gone back to an older state
+
 	breaches map[string]string // the first example for each kind of failure
 	excluded map[string]bool   // the exclusions that were needed
 }
 
 func newLedger() *ledger {
-	return &ledger{disks: map[string]*disk{}, voters: map[string]bool{}, breaches: map[string]string{}, excluded: map[string]bool{}}
+	return &ledger{disks: map[string]*disk{}, voters: map[string]bool{}, undone: map[string]bool{},
+		breaches: map[string]string{}, excluded: map[string]bool{}}
 }
 
 func (l *ledger) disk(dir string) *disk {
@@ -102,6 +110,7 @@ func (l *ledger) image(dir string) *disk {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	d.voters = slices.Collect(maps.Keys(l.voters))
+	d.removals = len(l.removals)
 	return d
 }
 
@@ -111,12 +120,14 @@ func (l *ledger) hasHistory(dir string) bool {
 	return len(d.holds) > 0 && !d.foreign
 }
 
-// noteStart records whether a directory is meant for the cluster under test, unless its data has decided that.
-func (l *ledger) noteStart(dir string, intended bool) {
+// noteStart records whether a directory is meant for the cluster under test, unless its data has decided that. It is if
+// its flags refer to that cluster, and its machine is a member.
+func (l *ledger) noteStart(dir string, refersToCluster, member bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if d := l.disk(dir); len(d.holds) == 0 && !d.converting {
-		d.foreign = !intended
+		d.foreign = !refersToCluster || !member
+		d.uninvited = refersToCluster && !member
 	}
 }
 
@@ -138,6 +149,17 @@ func (l *ledger) noteRemoval(dir string) {
 	d.established = false
 	for _, u := range l.updates {
 		delete(u.copies, dir)
+	}
+	l.removals = append(l.removals, dir)
+	delete(l.undone, dir)
+}
+
+// noteOlderState records that the cluster may continue from a state that knows only the given number of removals.
+func (l *ledger) noteOlderState(removals int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, dir := range l.removals[removals:] {
+		l.undone[dir] = true
 	}
 }
 
@@ -195,6 +217,11 @@ func (l *ledger) noteLocalRead(dir, machine string, held keys) {
 // observe records what a directory holds, and checks that all of it belongs to the client's cluster.
 func (l *ledger) observe(dir, machine string, held keys) {
 	d := l.disk(dir)
+	// If a removal may have been undone, the first data shows whether the cluster has taken the machine back.
+	ours := func(u *update) bool { return held[u.key] && !u.foreign }
+	if d.uninvited && l.undone[dir] && len(d.holds) == 0 && slices.ContainsFunc(l.updates, ours) {
+		d.foreign = false
+	}
 	d.holds = held
 	for _, u := range l.updates {
 		if held[u.key] && u.foreign != d.foreign {

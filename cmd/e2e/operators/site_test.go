@@ -193,7 +193,7 @@ func (s *site) launch(m *machine, with settings) {
 	}
 	// With another name and no peers, nothing in the flags refers to the cluster.
 	refersToCluster := (with.token == ownToken || m.takesToken(with)) && (with.name == m.usual.name || with.others != "")
-	s.ledger.noteStart(with.dir, (m.member || m.invited) && refersToCluster)
+	s.ledger.noteStart(with.dir, refersToCluster, m.member || m.invited)
 	cmd := m.Command("/", harness.NamedEtcd(s.t, s.running), s.flags(m, with)...)
 	m.process = harness.StartProcess(s.t, cmd, filepath.Join(s.dir, m.id+".log"))
 	m.client = s.newClient(m)
