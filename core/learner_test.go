@@ -270,3 +270,23 @@ func TestLearner_ForgetsACommitIndexOnlyIfThePeerWithholdsItsEntriesAndReportsAL
 	report(3)
 	require.EqualValues(t, 3, s.n.HighestKnownCommit())
 }
+
+func TestLearner_IgnoresAWithheldCommitIndexOnlyIfAnotherNodeIsMaster(t *testing.T) {
+	s := newSolo(t, Restored{})
+	s.hear(2, &Nack{Commit: 5})
+	beat := func(round uint64) {
+		s.hear(1, &Heartbeat{B: b1, Round: round, Period: testLease, First: 1, Commit: 3})
+		require.Equal(t, Seat(1), s.n.Master())
+	}
+	beat(1)
+	require.EqualValues(t, 5, s.n.HighestKnownCommit(), "the entries may be on their way")
+
+	for range 3 { // so that the node asks both peers
+		s.wait(s.n.cfg.diskTimeout())
+	}
+	require.True(t, s.n.withholdsEntries(1) && s.n.withholdsEntries(2))
+	require.EqualValues(t, 5, s.n.HighestKnownCommit(), "no master contradicts the report")
+
+	beat(2)
+	require.EqualValues(t, 3, s.n.HighestKnownCommit(), "the master's report counts, although it withholds its entries too")
+}

@@ -142,10 +142,17 @@ func (n *Node) HeldByAll() Instance {
 
 // HighestKnownCommit returns the highest commit index that this node has reached or any peer has
 // reported.
+//
+// While there is a master, it ignores the other peers that fail to deliver their entries. Such a peer may have lost them
+// in a rollback, and need never call this node again to retract its report. This node would then count as behind, and refuse
+// the very updates that could bring the cluster to that index. If the entries still exist, the master reports them too.
 func (n *Node) HighestKnownCommit() Instance {
 	heard := n.learner.commit
-	for k := range n.learner.peers {
-		heard = max(heard, n.learner.peers[k].commit)
+	master := n.Master()
+	for seat := range Seat(len(n.learner.peers)) {
+		if master == NoSeat || seat == master || !n.withholdsEntries(seat) {
+			heard = max(heard, n.learner.peers[seat].commit)
+		}
 	}
 	return heard
 }

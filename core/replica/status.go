@@ -49,7 +49,7 @@ type Status struct {
 	Incarnation        core.Incarnation
 	Cluster            core.Incarnation
 	Voter              bool
-	HighestKnownCommit core.Instance // highest instance that any node has reported as chosen
+	HighestKnownCommit core.Instance // highest instance that a node has credibly reported as chosen
 	Vote               core.Vote     // this node's voting state
 	// Votes holds the last known voting state of each voter, including this node. It is empty until
 	// the cluster has been bootstrapped.
