@@ -143,14 +143,14 @@ func (n *Node) followMove() {
 func (w *World) assistMachines() {
 	for _, n := range w.Nodes {
 		place := n.Place()
-		pending := w.Nemesis.PendingChange
-		if place == nil || n.Excluded || pending != nil && pending.byCall {
+		if place == nil || n.Excluded {
 			continue
 		}
-		_, moves := config.MachineAt(place.Address)
-		// The cluster may have recorded a disk that has not stored the genesis, and that therefore starts as an empty one.
-		provesIdentity := n.hasRecordedDisk() && n.Ledger.Genesis != nil
-		needsAddress := place.Name == "" || w.Opts.EtcdFlags && !provesIdentity
+		n.giveUpHopelessPromotion(place)
+		pending := w.Nemesis.PendingChange
+		if pending != nil && pending.byCall {
+			continue
+		}
 		switch {
 		case n.Off && place.Name == "", n.mustMoveTo(place):
 			n.startAtPlace()
@@ -162,9 +162,28 @@ func (w *World) assistMachines() {
 		case place.Name == "" && n.omitsMaster():
 			n.TakeDown("its list of members is updated")
 			w.Live.Restart()
-		case moves < n.Moves && !n.Off && needsAddress && pending == nil:
+		case n.needsNewAddressRecorded(place) && pending == nil:
 			w.ChangeMembers(n.NewMove(n.Moves))
 		}
+	}
+}
+
+// needsNewAddressRecorded reports whether the node has left the address of its place, and cannot prove its identity.
+func (n *Node) needsNewAddressRecorded(place *core.Member) bool {
+	_, moves := config.MachineAt(place.Address)
+	// The cluster may have recorded a disk that has not stored the genesis, and that therefore starts as an empty one.
+	provesIdentity := n.hasRecordedDisk() && n.Ledger.Genesis != nil
+	return moves < n.Moves && !n.Off && (place.Name == "" || n.W.Opts.EtcdFlags && !provesIdentity)
+}
+
+// giveUpHopelessPromotion ends the operator's wait for the promotion of a node that refuses to start until its address
+// is recorded. The operator makes one change at a time, and would otherwise never follow the advice in that refusal.
+func (n *Node) giveUpHopelessPromotion(place *core.Member) {
+	o := n.W.Nemesis.PendingChange
+	awaitsPromotion := o != nil && o.Op == core.MemberOpPromote && o.concerns(n) && !o.waiting
+	if awaitsPromotion && !n.Up && n.needsNewAddressRecorded(place) {
+		n.W.TraceCluster(trace.Fault, int(n.Seat), "the operator gives up the request to %s", o)
+		n.W.Nemesis.PendingChange = nil
 	}
 }
 
