@@ -291,6 +291,31 @@ func TestOnlyAnUnfinishedConversionKeepsItsClusterInAnEmptiedDirectory(t *testin
 	}
 }
 
+func TestOnlyItsOwnUpdateKeepsAnUnreadDirectoryInItsCluster(t *testing.T) {
+	for _, c := range []struct {
+		held   []string // the machines through which the updates were sent
+		breach bool
+	}{
+		{[]string{"a"}, false},
+		{[]string{"ours"}, false},
+		{[]string{"stranger"}, true},
+		{[]string{"a", "ours"}, true},
+	} {
+		l := newLedger()
+		l.noteStart("a", false, true)
+		l.noteStart("stranger", false, false)
+		held := keys{}
+		for _, machine := range []string{"a", "ours", "stranger"} {
+			if u := l.newUpdate(machine, machine); slices.Contains(c.held, machine) {
+				held[u.key] = true
+			}
+		}
+		l.noteStart("a", true, true)
+		l.noteLocalRead("a", "a", held)
+		require.Equal(t, c.breach, l.breaches[foreignData] != "", c.held)
+	}
+}
+
 func TestOnlyAnOlderStateMayTakeARemovedMemberBack(t *testing.T) {
 	for _, c := range []struct {
 		actions string

@@ -30,6 +30,7 @@ type disk struct {
 	foreign bool
 	// uninvited is true if the directory is foreign only because its machine was no member at the last start.
 	uninvited bool
+	sent      *update // the last update that a client has sent through the directory, or nil
 	// converting is true if only the data of an unfinished conversion is left in the directory. That data decides foreign.
 	converting bool
 	// outdated is true if the directory may have forgotten an update or a vote, and does not know it. A linearizable
@@ -198,6 +199,7 @@ func (l *ledger) newUpdate(dir, machine string) *update {
 		}
 	}
 	l.updates = append(l.updates, u)
+	d.sent = u
 	return u
 }
 
@@ -217,9 +219,14 @@ func (l *ledger) noteLocalRead(dir, machine string, held keys) {
 // observe records what a directory holds, and checks that all of it belongs to the client's cluster.
 func (l *ledger) observe(dir, machine string, held keys) {
 	d := l.disk(dir)
-	// If a removal may have been undone, the first data shows whether the cluster has taken the machine back.
 	ours := func(u *update) bool { return held[u.key] && !u.foreign }
-	if d.uninvited && l.undone[dir] && len(d.holds) == 0 && slices.ContainsFunc(l.updates, ours) {
+	switch {
+	case len(d.holds) > 0:
+	case d.sent != nil && held[d.sent.key]:
+		// The directory was not empty at its last start, although no client had read its first update.
+		d.foreign = d.sent.foreign
+	case d.uninvited && l.undone[dir] && slices.ContainsFunc(l.updates, ours):
+		// The removal was undone, and the cluster has taken the machine back.
 		d.foreign = false
 	}
 	d.holds = held
