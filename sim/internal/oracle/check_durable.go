@@ -134,7 +134,9 @@ func (x *DurableBeforeSend) promise(l *Ledger, d Disk, m *core.Promise, env *cor
 		if k < len(m.Entries) && m.Entries[k].Instance == i && !m.Entries[k].Ballot.Less(top.Ballot) {
 			continue
 		}
-		lost := l.EverDamaged && !d.HasIntactEntry(i)
+		// The disk describes only the latest entry, which can be a vote that was cast while the message waited for its sync.
+		replaced := slices.ContainsFunc(l.Accepted[i], func(h Held) bool { return !h.Ballot.Less(m.B) })
+		lost := l.EverDamaged && (replaced || !d.HasIntactEntry(i))
 		if !x.log.Exceptions.Waive(exception.SupersededVote, lost && x.log.supersedes(m.Commit, i, top.Ballot)) {
 			return Violated("durable-before-send", "n%d sent %s, which omits its durable vote for instance %d in ballot %v", l.seat, Describe(m), i, top.Ballot)
 		}

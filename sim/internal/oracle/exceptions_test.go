@@ -112,6 +112,9 @@ var exceptionCases = []ExceptionCase{
 	{exception.SupersededVote, "the corruption has spared the vote", "omits its durable vote", func(within bool) (*Violation, exception.Uses) {
 		return omitVote(Ballot(1, 1), 1, true, Pick(within, corruptDisk, intactDisk))
 	}},
+	{exception.SupersededVote, "the intact vote precedes the promise", "omits its durable vote", func(within bool) (*Violation, exception.Uses) {
+		return omitVote(Ballot(1, 1), 1, true, intactDisk, Entry(3, Pick(within, Ballot(3, 1), Ballot(1, 2)), "later"))
+	}},
 	{exception.SupersededVote, "the vote has the ballot of the barrier", "omits its durable vote", func(within bool) (*Violation, exception.Uses) {
 		return omitVote(Pick(within, Ballot(1, 1), Ballot(2, 1)), 1, true, corruptDisk)
 	}},
@@ -138,10 +141,11 @@ const (
 func (d uniformDisk) HasIntactEntry(core.Instance) bool { return bool(d) }
 
 // omitVote checks a promise that omits a vote for instance 3 in ballot b. Instance 1 holds the barrier of ballot 2.1.
-func omitVote(b core.Ballot, commit core.Instance, damaged bool, d Disk) (*Violation, exception.Uses) {
+// The later records are appended after that vote.
+func omitVote(b core.Ballot, commit core.Instance, damaged bool, d Disk, later ...core.Record) (*Violation, exception.Uses) {
 	g := ChosenValues(core.BarrierValue(Ballot(2, 1), 0))
 	ledgers := TestLedgers(g)
-	found := ledgers[2].Add(&Batch{Hard: Promise(Ballot(3, 1)), Records: []core.Record{Entry(3, b, "lost")}}, g)
+	found := ledgers[2].Add(&Batch{Hard: Promise(Ballot(3, 1)), Records: append([]core.Record{Entry(3, b, "lost")}, later...)}, g)
 	ledgers[2].EverDamaged = damaged
 	promise := &core.Promise{B: Ballot(3, 1), From: commit + 1, Commit: commit}
 	return FirstOf(found, NewDurableBeforeSend(ledgers, g).Sent(From(2, promise), d)), g.Exceptions
