@@ -105,8 +105,9 @@ func TestCorruptionAffectsOnlyTheEntriesOfItsBatch(t *testing.T) {
 	list = slices.DeleteFunc(slices.Clone(list), func(p oracle.Extent) bool { return len(p.Entries) == 0 })
 	last := list[len(list)-1]
 	require.NoError(t, n.Disk.Damage(path, last.Off, 1, func(b []byte) { b[0] ^= 1 }))
-	require.False(t, n.HasIntactEntry(last.MaxInstance()))
-	require.True(t, n.HasIntactEntry(list[0].Entries[0]))
+	require.False(t, n.HasIntactEntry(last.MaxInstance(), core.MaxBallot))
+	require.True(t, n.HasIntactEntry(list[0].Entries[0], core.MaxBallot))
+	require.False(t, n.HasIntactEntry(list[0].Entries[0], list[0].Ballots[0]), "there is no entry in a lower ballot")
 }
 
 // A start ignores the record of a repair if it finds new damage before it, even in a batch without records.

@@ -98,10 +98,10 @@ func (n *Node) InLog() []bool {
 }
 
 // HasIntactEntry implements oracle.Disk.
-func (n *Node) HasIntactEntry(i core.Instance) bool {
+func (n *Node) HasIntactEntry(i core.Instance, below core.Ballot) bool {
 	for _, segment := range slices.Backward(slices.Sorted(maps.Keys(n.Ledger.Extents))) {
 		for _, p := range slices.Backward(n.Ledger.Extents[segment].List) {
-			if slices.Contains(p.Entries, i) {
+			if p.HasEntry(i, below) {
 				return n.intact(segment, &p)
 			}
 		}

@@ -34,8 +34,9 @@ func NewDurableBeforeSend(ledgers []*Ledger, g *ChosenLog) *DurableBeforeSend {
 
 // A Disk reports the effect of corruption on a log, which its Ledger does not record.
 type Disk interface {
-	// HasIntactEntry reports whether the most recent durable entry for instance i can still be read.
-	HasIntactEntry(i core.Instance) bool
+	// HasIntactEntry reports whether the most recent durable entry for instance i in a ballot below the given one can
+	// still be read.
+	HasIntactEntry(i core.Instance, below core.Ballot) bool
 }
 
 // Sent checks an outgoing message against the durable contents of the sender's log, which is on disk d.
@@ -134,9 +135,7 @@ func (x *DurableBeforeSend) promise(l *Ledger, d Disk, m *core.Promise, env *cor
 		if k < len(m.Entries) && m.Entries[k].Instance == i && !m.Entries[k].Ballot.Less(top.Ballot) {
 			continue
 		}
-		// The disk describes only the latest entry, which can be a vote that was cast while the message waited for its sync.
-		replaced := slices.ContainsFunc(l.Accepted[i], func(h Held) bool { return !h.Ballot.Less(m.B) })
-		lost := l.EverDamaged && (replaced || !d.HasIntactEntry(i))
+		lost := l.EverDamaged && !d.HasIntactEntry(i, m.B)
 		if !x.log.Exceptions.Waive(exception.SupersededVote, lost && x.log.supersedes(m.Commit, i, top.Ballot)) {
 			return Violated("durable-before-send", "n%d sent %s, which omits its durable vote for instance %d in ballot %v", l.seat, Describe(m), i, top.Ballot)
 		}

@@ -112,8 +112,9 @@ var exceptionCases = []ExceptionCase{
 	{exception.SupersededVote, "the corruption has spared the vote", "omits its durable vote", func(within bool) (*Violation, exception.Uses) {
 		return omitVote(Ballot(1, 1), 1, true, Pick(within, corruptDisk, intactDisk))
 	}},
-	{exception.SupersededVote, "the intact vote precedes the promise", "omits its durable vote", func(within bool) (*Violation, exception.Uses) {
-		return omitVote(Ballot(1, 1), 1, true, intactDisk, Entry(3, Pick(within, Ballot(3, 1), Ballot(1, 2)), "later"))
+	{exception.SupersededVote, "a later vote has replaced an intact one", "omits its durable vote", func(within bool) (*Violation, exception.Uses) {
+		disk := Pick[Disk](within, corruptBelow(Ballot(3, 1)), intactDisk)
+		return omitVote(Ballot(1, 1), 1, true, disk, Entry(3, Ballot(3, 1), "later"))
 	}},
 	{exception.SupersededVote, "the vote has the ballot of the barrier", "omits its durable vote", func(within bool) (*Violation, exception.Uses) {
 		return omitVote(Pick(within, Ballot(1, 1), Ballot(2, 1)), 1, true, corruptDisk)
@@ -138,7 +139,14 @@ const (
 	corruptDisk uniformDisk = false
 )
 
-func (d uniformDisk) HasIntactEntry(core.Instance) bool { return bool(d) }
+func (d uniformDisk) HasIntactEntry(core.Instance, core.Ballot) bool { return bool(d) }
+
+// corruptBelow is a Disk on which only the entries in lower ballots are corrupt.
+type corruptBelow core.Ballot
+
+func (d corruptBelow) HasIntactEntry(_ core.Instance, below core.Ballot) bool {
+	return core.Ballot(d).Less(below)
+}
 
 // omitVote checks a promise that omits a vote for instance 3 in ballot b. Instance 1 holds the barrier of ballot 2.1.
 // The later records are appended after that vote.

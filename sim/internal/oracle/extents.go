@@ -11,7 +11,8 @@ type Extent struct {
 	Off, Size int64
 	Number    uint64 // batch number, or 0 for the two copies of the segment header
 	Entries   []core.Instance
-	Other     bool // whether the batch has records other than log entries
+	Ballots   []core.Ballot // the ballots of those entries
+	Other     bool          // whether the batch has records other than log entries
 	// Genesis is true if the batch contains the cluster's bootstrap record. The only other copies
 	// of that record are in later segments.
 	Genesis bool
@@ -27,6 +28,16 @@ func (p *Extent) MaxInstance() (top core.Instance) {
 		top = max(top, i)
 	}
 	return top
+}
+
+// HasEntry reports whether the extent contains an entry for instance i in a ballot below the given one.
+func (p *Extent) HasEntry(i core.Instance, below core.Ballot) bool {
+	for k, instance := range p.Entries {
+		if instance == i && p.Ballots[k].Less(below) {
+			return true
+		}
+	}
+	return false
 }
 
 // segmentExtents lists the extents of one segment, sorted by offset.
@@ -56,6 +67,7 @@ func (l *Ledger) addExtent(b *Batch) {
 	for i := range b.Records {
 		if r := &b.Records[i]; r.Kind == core.RecordAccepted {
 			p.Entries = append(p.Entries, r.Instance)
+			p.Ballots = append(p.Ballots, r.Ballot)
 		} else {
 			p.Other = true
 			p.Genesis = p.Genesis || r.Kind == core.RecordGenesis
