@@ -403,7 +403,7 @@ func (s *site) recover(machines ...*machine) error {
 		}
 	}
 	s.ledger.replace(m.usual.dir, &disk{holds: s.ledger.state(m.usual.dir).holds, outdated: true})
-	s.ledger.noteOlderState(0) // the survivor may have missed any removal
+	s.ledger.noteRecovery(m.usual.dir)
 	s.launch(m, flags)
 	return nil
 }

@@ -176,7 +176,7 @@ func (s *site) recoverAsAdvised(st step, match []string) bool {
 		return false
 	}
 	s.ledger.keepOnly(s.ledger.state(survivor[0].usual.dir).holds)
-	s.ledger.noteOlderState(0) // the survivor may have missed any removal
+	s.ledger.noteRecovery(survivor[0].usual.dir)
 	return true
 }
 

@@ -329,6 +329,8 @@ func TestOnlyAnOlderStateMayTakeARemovedMemberBack(t *testing.T) {
 		{"copy remove roll-back remove start", true},
 		{"copy remove roll-back start-for-another-cluster", true},
 		{"copy remove start serve-alone roll-back", true},
+		{"update remove recover start", false},
+		{"remove update recover start", true},
 	} {
 		l := newLedger()
 		u := l.newUpdate("a", "a")
@@ -337,6 +339,8 @@ func TestOnlyAnOlderStateMayTakeARemovedMemberBack(t *testing.T) {
 			"copy":                      func() { image = l.image("a") },
 			"remove":                    func() { l.noteRemoval("d") },
 			"roll-back":                 func() { l.noteOlderState(image.removals) },
+			"update":                    func() { l.noteLocalRead("a", "a", keys{u.key: true, l.newUpdate("a", "a").key: true}) },
+			"recover":                   func() { l.noteRecovery("a") },
 			"start":                     func() { l.noteStart("d", true, false) },
 			"start-for-another-cluster": func() { l.noteStart("d", false, false) },
 			"serve-alone":               func() { l.noteLocalRead("d", "d", keys{l.newUpdate("d", "d").key: true}) },

@@ -65,6 +65,8 @@ type update struct {
 	// The field contradicts holds the acknowledged updates that the cluster had lost when this update was sent. No
 	// history can contain both this update and one of those.
 	contradicts keys
+	// removals is the number of members that had been removed when the update was sent.
+	removals int
 	// excuse is the exclusion of the guarantees under which the update may be lost, or empty.
 	excuse string
 }
@@ -164,6 +166,20 @@ func (l *ledger) noteOlderState(removals int) {
 	}
 }
 
+// noteRecovery records that the cluster continues from a directory. Its node knows the removals that precede an update
+// that it holds, and may have missed the later ones.
+func (l *ledger) noteRecovery(dir string) {
+	l.mu.Lock()
+	known := 0
+	for _, u := range l.updates {
+		if l.disk(dir).holds[u.key] {
+			known = max(known, u.removals)
+		}
+	}
+	l.mu.Unlock()
+	l.noteOlderState(known)
+}
+
 // setVoters records the voters. Those that are new count after noteVote, or at once if founding is true.
 func (l *ledger) setVoters(dirs []string, founding bool) {
 	l.mu.Lock()
@@ -193,6 +209,7 @@ func (l *ledger) newUpdate(dir, machine string) *update {
 	defer l.mu.Unlock()
 	d := l.disk(dir)
 	u := &update{key: fmt.Sprint(keyPrefix, len(l.updates), "/", machine), foreign: d.foreign, contradicts: d.lacks, copies: map[string]bool{}}
+	u.removals = len(l.removals)
 	for voter, counts := range l.voters {
 		if counts {
 			u.copies[voter] = true
